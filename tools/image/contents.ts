@@ -1,5 +1,5 @@
 // Turns the package `flotilla` into the files that `deploy/Dockerfile` adds to its base image (decision 230).
-// docs/operations/image.md lists them. Nothing that is installed here runs, so any machine can assemble any architecture.
+// Nothing that is installed here runs, so any machine can assemble any architecture.
 import { execFileSync } from 'node:child_process';
 import { chmodSync, cpSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';

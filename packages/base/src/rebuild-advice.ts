@@ -9,4 +9,4 @@ export const KEEP_PROCESSES_ADVICE: string =
 export const REBUILD_ADVICE: string =
   'As a last resort, confirm with flotilla status that every group has a quorum on the other stores, and only then ' +
   'move the directory away and start the store with an empty data directory. Its replicas are then rebuilt. ' +
-  `${KEEP_PROCESSES_ADVICE}. Without such a quorum, keep all directories and follow docs/operations/lost-quorum.md`;
+  `${KEEP_PROCESSES_ADVICE}. Without such a quorum, keep all directories and follow docs/operations/failures.md#lost-quorum`;

@@ -48,7 +48,7 @@ async function untilFlushed(text: string): Promise<void> {
 }
 
 function runbook() {
-  const steps = stepsOf('operations/lost-quorum.md').map((step) => ({
+  const steps = stepsOf('operations/failures.md').map((step) => ({
     ...step,
     command: step.command
       .replace('s1 --lost s2,s3', '$&,s4')
@@ -152,7 +152,7 @@ test('a plan and a refusal change nothing', { tags: 'release' }, async () => {
   const { out } = await call(['recover', data(1), '--plan', '--json']);
   expect(JSON.parse(out)).toMatchObject({ needed: true, survivors: ['s1'], fenced: ['s2', 's3', 's4'] });
   expect((await call(['recover', data(1), data(2), '--accept-data-loss'])).out).toMatch(
-    /^nothing to recover.*\n.*older copy.*disk-copies\.md/,
+    /^nothing to recover.*\n.*older copy.*failures\.md#disk-copies/,
   );
   await expectRefusal([data(1)], 'start with --plan');
   await expectRefusal([data(1), data(1), '--accept-data-loss'], 'named twice');

@@ -41,7 +41,7 @@ test('the manual has the table of the policy', () => {
       `| ${signal} | ${words[service]} | ${words[lock]} | ${words[command]} |`,
   );
   expect(
-    read('docs/operations/signals.md')
+    read('docs/operations/production.md')
       .replaceAll(/ +/g, ' ')
       .match(/^\| SIG.*/gm),
   ).toEqual(rows);

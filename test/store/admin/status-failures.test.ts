@@ -25,7 +25,7 @@ test.each(['s1', 's2'])('%s reports that the disks of a quorum are lost', (asked
   ]);
   expect(problems[1]?.evidence).toBe('2 of its 3 replicas restarted with an empty data directory: s2 and s3');
   expect(problems[1]?.next).toMatch(
-    /^waiting will not help.*keep the data of s1.*docs\/operations\/lost-quorum.md$/,
+    /^waiting will not help.*keep the data of s1.*docs\/operations\/failures.md#lost-quorum$/,
   );
 });
 
@@ -46,7 +46,7 @@ test('with one disk lost and one store down, the advice is to start that store',
   loseDisks(cluster, 's2');
   expect(status(cluster).problems[0]).toMatchObject({
     what: 'the controller group has no leader',
-    next: 'start s3; if the disks are lost, follow docs/operations/lost-quorum.md',
+    next: 'start s3; if the disks are lost, follow docs/operations/failures.md#lost-quorum',
   });
   cluster.store('s3').start();
   cluster.run(30_000);

@@ -81,7 +81,7 @@ test('a group without a quorum is reported as unavailable, with the stores that 
     severity: 'critical',
     what: 'the controller group has no leader',
     evidence: '2 of its 3 replicas do not answer: s2 and s3',
-    next: 'start at least one of s2 and s3; if the disks are lost, follow docs/operations/lost-quorum.md',
+    next: 'start at least one of s2 and s3; if the disks are lost, follow docs/operations/failures.md#lost-quorum',
   });
 });
 

@@ -54,4 +54,4 @@ export const LINEAGE_CONFLICT = 'lineage-conflict';
 export const lineageRemedy: string =
   'if it is a clone, stop it; if its current data directory exists, start it on that one. Otherwise confirm with ' +
   'flotilla status that every group has a quorum on the other stores, and only then restart it with an empty data ' +
-  `directory. ${KEEP_PROCESSES_ADVICE}. Without such a quorum, keep all directories and follow docs/operations/disk-copies.md`;
+  `directory. ${KEEP_PROCESSES_ADVICE}. Without such a quorum, keep all directories and follow docs/operations/failures.md#disk-copies`;

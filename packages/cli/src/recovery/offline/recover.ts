@@ -65,7 +65,7 @@ async function printPlan(plan: RecoveryPlan, { output }: Context): Promise<void>
       `nothing to recover: every group has a quorum once you start ${formatList(plan.survivors)}`,
     );
     await output.line(
-      'this assumes that no directory is an older copy: if one is, follow docs/operations/disk-copies.md',
+      'this assumes that no directory is an older copy: if one is, follow docs/operations/failures.md#disk-copies',
     );
   }
   await output.flush();

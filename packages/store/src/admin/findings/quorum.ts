@@ -2,7 +2,7 @@ import { formatList, type StoreId } from '@flotilla/base';
 import type { GroupRecord, GroupStatus, StatusProblem } from '@flotilla/wire';
 import { type FindingContext, formatGroup, startCommand } from './context.ts';
 
-const QUORUM_RUNBOOK = 'docs/operations/lost-quorum.md';
+const QUORUM_RUNBOOK = 'docs/operations/failures.md#lost-quorum';
 
 /** The stores that no longer have the data directory in which their replica of the group was created. */
 export function storesWithLostData(
