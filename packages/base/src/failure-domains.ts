@@ -90,7 +90,7 @@ function concentratesOnNode(store: StoreLocation, members: readonly StoreLocatio
 type Drawback<T> = (store: T) => number | boolean;
 
 /**
- * Returns the candidates that are equally good for a group's next voter, apart from their load (decision 185).
+ * Returns the candidates that are equally good for a group's next voter, apart from their load (docs/internals/placement.md).
  *
  * Apply depends on this ranking since format 5. In older formats, it only tests whether `planPlacement` finds any placement.
  */

@@ -1,4 +1,4 @@
-/** Follows any advice to empty a data directory (decision 139). */
+/** Follows any advice to empty a data directory (docs/internals/placement.md). */
 export const KEEP_PROCESSES_ADVICE: string =
   'Leave any subdirectory "processes" in place: it holds other stores';
 

@@ -9,7 +9,7 @@ import {
 } from './failure-domains.ts';
 import { bestReplacements, type PlacementPolicy } from './placement-policy.ts';
 
-/** The rule by which the controller, every planner and `doctor` choose the store of a voter (decision 185). */
+/** The rule by which the controller, every planner and `doctor` choose the store of a voter (docs/internals/placement.md). */
 
 export { domainWithQuorum, exposure, holdsOnlyReadReplicas, votingRegions } from './failure-domains.ts';
 

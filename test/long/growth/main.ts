@@ -55,7 +55,7 @@ function sumOf(values: readonly number[]): number {
   return values.reduce((sum, value) => sum + value, 0);
 }
 
-/** The rule of "Groups of different sizes" in docs/operations/hot-spots.md. The numbers of shards may differ. */
+/** The rule of "Groups of different sizes" in docs/operations/sharding.md. The numbers of shards may differ. */
 function areEven(sizes: readonly number[], config: ClusterConfig): boolean {
   const [smallest, largest] = [Math.min(...sizes), Math.max(...sizes)];
   const isOversized = largest > (1.25 * sumOf(sizes)) / sizes.length;

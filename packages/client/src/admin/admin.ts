@@ -581,7 +581,7 @@ export class Admin {
       authPolicy,
       prefixPlacements: async () => {
         const rules = (await this.config(undefined, call)).extensions?.prefixPlacements ?? [];
-        // The files keep their released layout. Their splits show which rules cover locks (decision 222).
+        // The files keep their released layout. Their splits show which rules cover locks (docs/internals/placement.md).
         return rules.map(({ prefix, regions }) => ({ prefix, regions }));
       },
     };

@@ -18,7 +18,7 @@ import { type Decision, type Refused, refused, unchanged } from './decision.ts';
 import * as field from './fields.ts';
 import type { CommandSpecs } from './spec.ts';
 
-/** The splits of single shards in the range layout (decision 194). No text contains a boundary, because texts are logged. */
+/** The splits of single shards in the range layout (docs/internals/sharding.md). No text contains a boundary, because texts are logged. */
 
 /** Opens the split of a shard, unless it is already deeper than `depth`. */
 export interface SplitShardCommand {
@@ -162,7 +162,7 @@ function splitEnded(config: ClusterConfig, { id, hasSplit }: SplitEndedCommand):
   };
 }
 
-/** A pin stays with the shard's number, unless the new number takes all keys. Splits thus add no pins (decision 224). */
+/** A pin stays with the shard's number, unless the new number takes all keys. Splits thus add no pins (docs/internals/sharding.md). */
 function pinnedHalves(config: ClusterConfig, shard: number, rule: SplitRule): readonly [boolean, boolean] {
   if (!supports(clusterFormat(config), 'unpinning')) return [true, true];
   const isRenumbered = isEmptySpan(halvesOf(shardMapOf(config).extent(shard), rule)[0]);

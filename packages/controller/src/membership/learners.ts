@@ -2,7 +2,7 @@ import type { StoreId } from '@flotilla/base';
 import { type ClusterConfig, type GroupRecord, type StoreRecord, withLearners } from '@flotilla/wire';
 
 /**
- * Read replicas (decision 85). No quorum depends on them, so a config changes them at once, and the group's leader
+ * Read replicas (docs/internals/placement.md). No quorum depends on them, so a config changes them at once, and the group's leader
  * follows it without reporting back.
  */
 

@@ -12,7 +12,7 @@ import { groupOf } from '../membership/targets.ts';
 import { homeOf } from '../planner/intents.ts';
 import { formatList } from '../text.ts';
 
-/** The check that every config change passes: it takes no placed prefix out of its regions (decision 189). */
+/** The check that every config change passes: it takes no placed prefix out of its regions (docs/internals/placement.md). */
 
 /** A group that holds or receives a placed shard, although it is not in the rule's pool. */
 export interface PrefixViolation extends PrefixPlacement {

@@ -7,7 +7,7 @@ import { planUnassigned } from './planner.ts';
 import { planPools } from './pools.ts';
 
 /**
- * The moves that the controller's leader has planned (decision 220). Apply only checks them, so the planner can change
+ * The moves that the controller's leader has planned (docs/internals/placement.md). Apply only checks them, so the planner can change
  * without a new format.
  *
  *   per move: shard u16 · group u32

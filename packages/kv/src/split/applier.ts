@@ -28,7 +28,7 @@ export interface SplitApplierOptions {
   readonly activated: (shard: Shard) => void;
 }
 
-/** Applies split entries (decisions 83 and 196). They may be delayed or repeated; one that does not match the state has no effect. */
+/** Applies split entries (docs/internals/sharding.md). They may be delayed or repeated; one that does not match the state has no effect. */
 export class SplitApplier {
   readonly #options: SplitApplierOptions;
 

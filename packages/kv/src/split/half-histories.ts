@@ -15,7 +15,7 @@ export function isEvent({ kind, name }: ItemHandle): boolean {
 
 /**
  * Gives the events in the halves of a split new offsets, so that the size of a half's history does not include the events of
- * the other half (decision 224). The events of one user reach a half in revision order, whether they are copied or mirrored.
+ * the other half (docs/internals/sharding.md). The events of one user reach a half in revision order, whether they are copied or mirrored.
  */
 export class HalfHistories {
   /** What the digest of the parent's rows has beyond that of the lower half. A new offset changes the hash of an event. */

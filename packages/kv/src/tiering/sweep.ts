@@ -26,7 +26,7 @@ export function beginSweep(depth: number, shardCount: number): Sweep {
 
 /**
  * Continues a sweep under the latest map, which must be done before each slice. A split leaves the lower half's items at their
- * positions, and gives the others to a number that the sweep has yet to reach (decision 199).
+ * positions, and gives the others to a number that the sweep has yet to reach (docs/internals/sharding.md).
  */
 export function followSplits(sweep: Sweep, map: ReadonlyShardMap): Sweep {
   return { ...sweep, depth: map.depthOf(sweep.shard), shardCount: map.count };

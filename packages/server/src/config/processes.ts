@@ -6,7 +6,7 @@ import { PROCESSES_MAX, processDirectory, processFile, processId } from './proce
 import type { StoreConfig } from './settings.ts';
 import { addressText, parseAddress, sizeText } from './texts.ts';
 
-/** Derives the settings of several stores from those of their machine (decision 139). */
+/** Derives the settings of several stores from those of their machine (docs/internals/placement.md). */
 
 /** What `auto` allows for each store, which serves on one thread and merges on another. */
 const AUTO = { cores: 2, bytes: 2 ** 30 };

@@ -13,7 +13,7 @@ interface Lease {
 const FREE: Lease = { holder: undefined, untilMs: Number.NEGATIVE_INFINITY };
 
 /**
- * Lets one run of `scale` take steps at a time (decision 120). The lease is in the memory of the controller's leader. A new
+ * Lets one run of `scale` take steps at a time (docs/internals/placement.md). The lease is in the memory of the controller's leader. A new
  * leader therefore only renews leases until one of its predecessor would have expired.
  */
 export class ScaleLeases {

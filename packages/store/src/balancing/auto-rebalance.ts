@@ -56,7 +56,7 @@ interface Run {
 }
 
 /**
- * Relieves busy stores, first by transferring leaders and then by moving shards (decision 186). Otherwise it evens
+ * Relieves busy stores, first by transferring leaders and then by moving shards (docs/internals/placement.md). Otherwise it evens
  * out the sizes of groups. It runs on the controller's leader, and only at the request of a store.
  */
 export class AutoRebalance {

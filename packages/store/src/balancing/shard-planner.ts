@@ -1,7 +1,7 @@
 import { BUSY_WORK } from './load-report.ts';
 
 /**
- * Plans the groups of shards by size and load (decision 220). Both are measured as multiples of a group's mean, and each step
+ * Plans the groups of shards by size and load (docs/internals/placement.md). Both are measured as multiples of a group's mean, and each step
  * lowers the sum of their squares over the groups. A size and a load therefore never undo each other's moves.
  */
 

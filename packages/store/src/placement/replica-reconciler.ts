@@ -45,7 +45,7 @@ interface LocalReplica {
 
 /**
  * Creates the replicas that the latest config assigns to this store incarnation, and deletes those that were
- * replaced or whose group was removed (decision 20). One operation runs per gid at a time; when it finishes,
+ * replaced or whose group was removed (docs/internals/placement.md). One operation runs per gid at a time; when it finishes,
  * the latest config is reconciled again.
  */
 export class ReplicaReconciler {

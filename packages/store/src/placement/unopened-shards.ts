@@ -14,7 +14,7 @@ interface Listing {
   history: 'unneeded' | 'needed' | 'same' | 'different';
 }
 
-/** Derives the shards of a replica that cannot be opened from the last config that listed its group (decision 20). */
+/** Derives the shards of a replica that cannot be opened from the last config that listed its group (docs/internals/placement.md). */
 export class UnopenedShards {
   readonly #listings = new Map<string, Listing>();
 

@@ -10,7 +10,7 @@ import type { AlignedRemains, GroupRemains } from './survivors.ts';
 
 /**
  * In the range layout, the config and each surviving copy may have seen different splits. Every key is taken from its newest
- * copy. A copy that is not exactly a shard of the resulting map is divided offline (decision 199).
+ * copy. A copy that is not exactly a shard of the resulting map is divided offline (docs/internals/sharding.md).
  */
 
 interface HeldRange {

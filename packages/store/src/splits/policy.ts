@@ -1,4 +1,4 @@
-// When key ranges split by themselves (decision 200).
+// When key ranges split by themselves (docs/internals/sharding.md).
 import type { ClusterConfig } from '@flotilla/wire';
 import { SPLIT_BYTES_DEFAULT } from '@flotilla/wire/internal/extent';
 

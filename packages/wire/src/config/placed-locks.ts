@@ -1,4 +1,4 @@
-// Whether a placement rule covers the locks and elections of its prefix, and whether it could (decision 222).
+// Whether a placement rule covers the locks and elections of its prefix, and whether it could (docs/internals/placement.md).
 import { shardMapOf } from '../data/shard-map.ts';
 import type { ClusterConfig } from './config.ts';
 import { missingBounds, type PlacedKeys, placedShards } from './placed-ranges.ts';

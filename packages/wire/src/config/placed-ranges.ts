@@ -1,4 +1,4 @@
-// The shards and the boundaries that the placement of a prefix concerns (decisions 189, 199 and 222).
+// The shards and the boundaries that the placement of a prefix concerns (docs/internals/placement.md).
 import { concatBytes, equalBytes, must, prefixEnd, startsWithBytes, utf8Encode, Xxh64 } from '@flotilla/base';
 import {
   boundaryAtOrBefore,

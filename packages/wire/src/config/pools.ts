@@ -1,4 +1,4 @@
-// The groups that may hold the shards of placed prefixes (decision 189).
+// The groups that may hold the shards of placed prefixes (docs/internals/placement.md).
 
 import { type ClusterConfig, type GroupRecord, namedReplicas, type StoreRecord } from './config.ts';
 import { placedShards } from './placed-ranges.ts';

@@ -1,4 +1,4 @@
-// The sets of keys that shards hold, and the rules that divide them (decision 195).
+// The sets of keys that shards hold, and the rules that divide them (docs/internals/sharding.md).
 import { compareBytes, EMPTY_BYTES, hexDecode } from '@flotilla/base';
 import type { ControlValue, Hasher } from '@flotilla/ports';
 import { fields, invalidField } from '../control-fields.ts';

@@ -1,4 +1,4 @@
-// The arithmetic of the hash layout, for code that has only a shard count (decision 184).
+// The arithmetic of the hash layout, for code that has only a shard count (docs/internals/sharding.md).
 //
 // A shard's extent is the set of keys that it holds. Among `count` shards, the extent of shard `s` is the keys whose hash is `s`
 // modulo `count`. A split divides it between `s` and `s + count`. `initialCount` is the shard count at depth 0.

@@ -1,4 +1,4 @@
-// The shard map: which shard holds which keys, now and before each split (decisions 184 and 195).
+// The shard map: which shard holds which keys, now and before each split (docs/internals/sharding.md).
 
 import { compareBytes, DecodeError, must, prefixEnd } from '@flotilla/base';
 import type { Hasher } from '@flotilla/ports';

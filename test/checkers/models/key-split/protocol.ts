@@ -1,4 +1,4 @@
-// A model of the rules for splitting a shard at a key (decision 194).
+// A model of the rules for splitting a shard at a key (docs/internals/sharding.md).
 
 /** The keys from `from` up to, but excluding, `to`. */
 export interface Extent {

@@ -36,7 +36,7 @@ function idOf(stage: number): number {
 }
 
 /**
- * Splits in two real data groups (decisions 83 and 196). Each split entry copies one item. A group restarts before every entry, and
+ * Splits in two real data groups (docs/internals/sharding.md). Each split entry copies one item. A group restarts before every entry, and
  * must look the same to clients before and after a restart.
  */
 export class SplitModel {

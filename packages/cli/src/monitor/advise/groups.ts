@@ -4,7 +4,7 @@ import { withoutAdvice } from '../../cluster/scale/advice.ts';
 import { percentText, totalOperations } from '../../cluster/scale/operations.ts';
 import { UTILIZATION_LIMIT } from './outlook.ts';
 
-/** Says whether the workload of the last day suits more groups or fewer (decision 237). */
+/** Says whether the workload of the last day suits more groups or fewer (docs/internals/placement.md). */
 
 /**
  * Spreading the leaders saves about as much for 100 reads as one commit loses by crossing groups. These limits lie on both

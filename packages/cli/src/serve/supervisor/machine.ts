@@ -18,7 +18,7 @@ const STORAGE_CODES = ['FLOTILLA_DATA_DIRECTORY', 'FLOTILLA_CORRUPTION', 'EACCES
 /** The problems of a data directory that show a wrong command. */
 const USAGE_PROBLEMS = ['in-use', 'other-store', 'network-file-system', 'recovering'];
 
-/** Runs the stores of `flotilla store --processes` (decision 139). */
+/** Runs the stores of `flotilla store --processes` (docs/internals/placement.md). */
 export class Machine {
   readonly #supervisor: Supervisor;
   /** The processes that have installed their signal handlers. */

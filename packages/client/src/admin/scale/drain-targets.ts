@@ -13,7 +13,7 @@ import type { ClusterConfig, GroupRecord, MembersResult, ReplicaPlace } from '@f
 import type { RefusedError } from '../../errors.ts';
 import { groupName, idsOf, refusal, type ScaleStatus, votersAhead } from './goal.ts';
 
-/** Chooses the stores that receive the voters of a drain where the controller cannot. It knows no sizes, and only the nodes that stores have registered (decision 140). */
+/** Chooses the stores that receive the voters of a drain where the controller cannot. It knows no sizes, and only the nodes that stores have registered (docs/internals/placement.md). */
 
 export interface DrainTarget {
   readonly gid: number;

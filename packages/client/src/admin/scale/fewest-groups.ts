@@ -2,7 +2,7 @@ import { type PlacementPolicy, planPlacement } from '@flotilla/base';
 import { votingRegions } from '@flotilla/base/internal/store-choice';
 import { type LayoutGroup, type LayoutStore, planLayout } from './layout.ts';
 
-/** Finds the fewest groups that load a set of stores equally (decision 237). */
+/** Finds the fewest groups that load a set of stores equally (docs/internals/placement.md). */
 
 interface GroupShape {
   readonly policy: PlacementPolicy;

@@ -23,7 +23,7 @@ import { type LayoutGroup, type LayoutStore, planLayout, type Replacement } from
 import { doublesForGroups, doublingsFor, lacksPlacement, reservedGroups } from './shares.ts';
 import type { ScaleTarget } from './steps.ts';
 
-/** Chooses the stores, groups and voters that a cluster has after scaling (decision 120). */
+/** Chooses the stores, groups and voters that a cluster has after scaling (docs/internals/placement.md). */
 
 export type ScaleStatus = Pick<StatusPage, 'stores' | 'groups'> & {
   readonly clusterId?: string;

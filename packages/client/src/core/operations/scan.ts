@@ -13,7 +13,7 @@ import { hasSplit, type PageLog, pagesByShard, type ScannedPage } from './scanne
 
 /**
  * Scans a range in key order. The boundaries of the shards divide it into sections; the hash layout has only one. The cursor
- * reads a window of adjacent sections at a time (decision 197). It merges one stream of pages for each set of shards there.
+ * reads a window of adjacent sections at a time (docs/internals/sharding.md). It merges one stream of pages for each set of shards there.
  * When one stream's buffer is empty, it refills all nearly empty buffers, with one frame per group.
  *
  * A stream begins with the window's shards in a group, which merges them. If the group declines, the stream divides into lists

@@ -4,7 +4,7 @@ import { expect, test } from 'vitest';
 import type { Action } from '../../testing/fake-store.ts';
 import { Harness } from '../../testing/harness.ts';
 
-// Writes throttled during a move: why they keep their sequence numbers, and the cost (decision 48).
+// Writes throttled during a move: why they keep their sequence numbers, and the cost (docs/internals/sharding.md).
 
 const THROTTLED: Action = { result: (out) => writeWait(out, Status.throttled, 100) };
 

@@ -44,7 +44,7 @@ function remedyFor(storeId: string, view: ClusterView, groups: readonly GroupSta
     const keys = regions
       ? `prefixes that are placed in ${formatList(regions)}`
       : 'keys without a placement rule';
-    const next = `the ${keys} need more groups or stores: see docs/operations/prefix-placement.md`;
+    const next = `the ${keys} need more groups or stores: see docs/operations/placement.md#pools`;
     return { next, command: '' };
   }
   if (led.size > Math.ceil(groups.length / possibleLeaders(groups))) {

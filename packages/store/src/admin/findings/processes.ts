@@ -8,7 +8,7 @@ interface Processes {
   readonly ids: readonly StoreId[];
 }
 
-/** Recognizes the stores that one `flotilla store --processes` runs by their derived IDs and ports (decision 139). */
+/** Recognizes the stores that one `flotilla store --processes` runs by their derived IDs and ports (docs/internals/placement.md). */
 export function processesOf(stores: readonly StoreRecord[], storeId: StoreId): Processes {
   for (const first of [storeId.replace(/\.\d+$/, ''), storeId]) {
     const address = stores.find((store) => store.storeId === first)?.address;
