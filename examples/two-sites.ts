@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import { setTimeout } from 'node:timers/promises';
 import { connect, type Db, FlotillaError } from '@flotilla/client';
 
-// A worker that follows the primary of two sites. See docs/guide/two-sites.md.
+// A worker that follows the primary of two sites. See docs/operations/standby.md#applications-with-two-sites.
 
 const { env } = process;
 const settings = {

@@ -1,4 +1,4 @@
-# Records restore points and keeps those of a week (docs/operations/restore-points.md). It replaces jobs/backup.
+# Records restore points and keeps those of a week (docs/operations/backups.md#restore-points). It replaces jobs/backup.
 # If the stores use TLS, use archiver-tls instead.
 apiVersion: kustomize.config.k8s.io/v1alpha1
 kind: Component

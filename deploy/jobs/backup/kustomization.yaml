@@ -1,4 +1,4 @@
-# Takes a backup every day and keeps the last seven (docs/operations/backup.md).
+# Takes a backup every day and keeps the last seven (docs/operations/backups.md).
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 resources:

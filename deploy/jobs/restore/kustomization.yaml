@@ -1,4 +1,4 @@
-# Restores the latest state into a new cluster (docs/operations/restore.md). A restarted pod resumes the restore.
+# Restores the latest state into a new cluster (docs/operations/backups.md#restoring-a-cluster). A restarted pod resumes the restore.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 resources:

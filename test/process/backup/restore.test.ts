@@ -67,7 +67,9 @@ test('the backup and restore guides work, and unusable backups and targets are r
   expect(await metricOf(NEVER)).toBe(1);
   // The source is a cluster of `dev`.
   expect((await call(['doctor', '--endpoints', source.endpoints.join()])).out).not.toContain('backed up');
-  for (const step of stepsOf('operations/backup.md')) {
+  const steps = stepsOf('operations/backups.md');
+  const restoreAt = steps.findIndex(({ command }) => command.startsWith('flotilla store'));
+  for (const step of steps.slice(0, restoreAt)) {
     if (step.command.includes('--incremental')) await change(1);
     await runStep(step, shell);
   }
@@ -105,7 +107,7 @@ test('the backup and restore guides work, and unusable backups and targets are r
     await run('del', 'present');
   };
   const targetShell = { ...shell, env: { ...shell.env, FLOTILLA_ENDPOINTS: target } };
-  for (const step of stepsOf('operations/restore.md')) {
+  for (const step of steps.slice(restoreAt)) {
     if (step.command.startsWith('flotilla restore')) {
       await refuseCorruptCopies();
       await refuseOccupiedTarget();

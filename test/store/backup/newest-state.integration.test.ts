@@ -90,7 +90,7 @@ class Scenario {
     if (result === undefined) return false;
 
     const { id, records, notes } = result;
-    // The two cases in which decision 156 skips an unreadable backup without points.
+    // The two cases in which docs/internals/backups.md#unreadable-backups skips an unreadable backup without points.
     const isExcused = ({ name: file, storedAt }: Stored): boolean => {
       const backupId = file.split('/')[0] as string;
       if (!notes.includes(`${backupId} was skipped, because it is unreadable`) || file !== manifestOf(file))

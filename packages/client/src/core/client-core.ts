@@ -392,7 +392,7 @@ export class ClientCore implements LinkOwner {
     this.#endRouteWaits(undefined);
   }
 
-  /** The numbers of shards now name other keys, or none (decision 215). */
+  /** The numbers of shards now name other keys, or none (docs/internals/standby.md#merging-emptied-shards). */
   #onMerge(): void {
     const watches = [...this.watches];
     this.#dispatcher.failAll('unavailable', SHARDS_MERGED);

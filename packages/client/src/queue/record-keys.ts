@@ -2,7 +2,7 @@ import { binaryText } from '@flotilla/base';
 import { queuePrefixLength } from '@flotilla/wire/internal/work-queues';
 import { encode, POINTERS, RUNNING, timerKey } from './layout.ts';
 
-/** What the commands that copy records know about the keys of queues (decision 241). */
+/** What the commands that copy records know about the keys of queues (docs/internals/backups.md#work-queues). */
 
 const RECORD = /^(?:[jrsw]|failed|t\/\d{15})\/./s;
 

@@ -30,7 +30,7 @@ export function candidate(ports: ClientPorts, options: ClientOptions, clusterId:
   return core;
 }
 
-/** Whether a primary was opened before another, and so lacks its writes (decision 205). */
+/** Whether a primary was opened before another, and so lacks its writes (docs/internals/standby.md#choosing-a-site). */
 export function precedes(core: ClientCore, other: ClientCore): boolean {
   const claimOf = ({ routes }: ClientCore): number => routes.config?.extensions?.standby?.claim ?? 0;
   return claimOf(other) > Math.max(claimOf(core), ORDERED_CLAIM_MIN);

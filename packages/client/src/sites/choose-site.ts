@@ -18,7 +18,7 @@ interface Site {
   failure?: ClientFailure;
 }
 
-/** Connects to all the clusters in parallel, and keeps the one that is open (decision 205). */
+/** Connects to all the clusters in parallel, and keeps the one that is open (docs/internals/standby.md#choosing-a-site). */
 export async function chooseSite(
   ports: ClientPorts,
   options: ClientOptions,

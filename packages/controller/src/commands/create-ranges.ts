@@ -11,7 +11,7 @@ import { type Changed, type Decision, type Refused, refused, unchanged } from '.
 import * as field from './fields.ts';
 import type { CommandSpecs } from './spec.ts';
 
-/** Adds all ranges of a backup to its closed target in one config (decision 223). No text contains a boundary. */
+/** Adds all ranges of a backup to its closed target in one config (docs/internals/backups.md#creating-the-ranges-of-a-target). No text contains a boundary. */
 
 export interface CreateRangesCommand extends RangeCreationRequest {
   readonly kind: 'createRanges';

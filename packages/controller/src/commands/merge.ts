@@ -11,7 +11,7 @@ import * as field from './fields.ts';
 import type { CommandSpecs } from './spec.ts';
 
 /**
- * Undoes the last splits of an emptied standby (decision 215), or changes the shard count of an empty hash cluster. The config
+ * Undoes the last splits of an emptied standby (docs/internals/standby.md#merging-emptied-shards), or changes the shard count of an empty hash cluster. The config
  * keeps its shards until every group has reported.
  */
 

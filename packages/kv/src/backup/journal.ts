@@ -11,7 +11,7 @@ const { chunkBytes } = journalLimits;
 type ChunkWriter = (number: number, bytes: Uint8Array, revision: number) => void;
 
 /**
- * The journal of one serving shard (decision 132). Chunk `n` is a system item with the bytes from position `n * chunkBytes`. The
+ * The journal of one serving shard (docs/internals/backups.md#restore-points). Chunk `n` is a system item with the bytes from position `n * chunkBytes`. The
  * last chunk is written back like a session row. Its revision is that of its last change, so the stored state does not depend
  * on when a replica flushes.
  *

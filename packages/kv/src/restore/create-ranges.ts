@@ -12,7 +12,7 @@ import { tryDecode } from '../try-decode.ts';
 import { isEmpty } from './applier.ts';
 import { writeMarker } from './marker.ts';
 
-/** A group's part in creating the ranges of a restore (decision 223). All shards are empty, so nothing is copied. */
+/** A group's part in creating the ranges of a restore (docs/internals/backups.md#creating-the-ranges-of-a-target). All shards are empty, so nothing is copied. */
 
 export interface CreationTarget {
   readonly shards: ShardTable;

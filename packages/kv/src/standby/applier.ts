@@ -44,7 +44,7 @@ const UNCLAIMED: StandbyMarker = {
   problem: undefined,
 };
 
-/** Applies the steps of a standby or a demotion to a serving shard (decision 191). */
+/** Applies the steps of a standby or a demotion to a serving shard (docs/internals/standby.md). */
 export class StandbyApplier {
   /** The changes that the last step replayed. */
   replayed = 0;

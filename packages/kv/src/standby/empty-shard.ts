@@ -9,7 +9,7 @@ import type { Shard } from '../shards/shard.ts';
 import { SystemItemType } from '../system/system-format.ts';
 import type { SystemItems } from '../system/system-items.ts';
 
-/** Empties a shard for a resync. The work does not depend on its size, because it drops a whole generation (decision 203). */
+/** Empties a shard for a resync. The work does not depend on its size, because it drops a whole generation (docs/internals/standby.md#resync). */
 
 export interface EmptyingTarget {
   readonly store: StateStore;

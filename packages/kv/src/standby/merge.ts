@@ -10,7 +10,7 @@ import { dropSplitPoints } from '../split/split-points.ts';
 import type { SystemItems } from '../system/system-items.ts';
 import { writeStandbyMarker } from './marker.ts';
 
-/** A group's part of a merge (decision 215). The shards are empty, so no data passes between groups. */
+/** A group's part of a merge (docs/internals/standby.md#merging-emptied-shards). The shards are empty, so no data passes between groups. */
 
 export interface MergeTarget {
   readonly shards: ShardTable;

@@ -8,7 +8,7 @@ import {
 } from './policy.ts';
 import { credentialsOf, revocationsOf, revokedBy, withRevocations } from './revocations.ts';
 
-/** Decides the users and roles of a standby after its promotion, for its status, the plan and the promotion (decision 201). */
+/** Decides the users and roles of a standby after its promotion, for its status, the plan and the promotion (docs/internals/standby.md#users-and-roles). */
 
 export interface PromotionRefusal {
   readonly reason: 'unsecured' | 'caller-not-admin' | 'last-admin' | 'limit-reached';

@@ -6,7 +6,7 @@ import {
   type UserFields,
 } from './policy.ts';
 
-/** The record of the users, roles and credentials that a cluster once had (decision 201). Apply depends on this file. */
+/** The record of the users, roles and credentials that a cluster once had (docs/internals/standby.md#users-and-roles). Apply depends on this file. */
 
 const ITEMS_MAX = 4_096;
 /** A token is recorded by the first 64 bits of its hash. */

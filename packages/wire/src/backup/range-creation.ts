@@ -14,7 +14,7 @@ import {
 } from '../layout.ts';
 import { limits, restoreLimits } from '../limits.ts';
 
-/** Gives the closed and empty target of a restore all ranges of its backup (decision 223). Since format 6. */
+/** Gives the closed and empty target of a restore all ranges of its backup (docs/internals/backups.md#creating-the-ranges-of-a-target). Since format 6. */
 
 export type RangeCreationRequest = {
   /** The config under which the caller closed all shards. */

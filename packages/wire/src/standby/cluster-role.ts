@@ -38,7 +38,7 @@ export const clusterRoleFields: Schema<ClusterRole> = {
 };
 
 /**
- * Marks a drill cluster, open or demoted, in every format that has roles (decision 245). No standby grows to one shard. An open
+ * Marks a drill cluster, open or demoted, in every format that has roles (docs/internals/standby.md#drills). No standby grows to one shard. An open
  * drill cluster keeps the role `standby`, so released clients with two sites and released archivers also leave it alone.
  */
 export const DRILL_SHARD_COUNT = 1;

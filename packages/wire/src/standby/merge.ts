@@ -3,7 +3,7 @@ import { type Layout, list, message, struct, u16, u32, u53, type ValueOf } from 
 import { limits } from '../limits.ts';
 
 /**
- * A merge undoes the last splits of a range cluster that a resync has emptied (decision 215). Since format 6. Since format 8, it
+ * A merge undoes the last splits of a range cluster that a resync has emptied (docs/internals/standby.md#merging-emptied-shards). Since format 6. Since format 8, it
  * also gives a closed and empty hash cluster any other shard count, at depth 0.
  */
 

@@ -21,7 +21,7 @@ import { restoreLimits } from '../limits.ts';
 import { digest } from '../moves/move-entries.ts';
 
 /**
- * The steps of `Op.restore` that maintain a standby or demote a primary (decision 191). Since format 5. They may be delayed or
+ * The steps of `Op.restore` that maintain a standby or demote a primary (docs/internals/standby.md). Since format 5. They may be delayed or
  * repeated. One that does not fit the shard's marker changes nothing, and the result has the marker in either case.
  */
 
@@ -42,7 +42,7 @@ export const StandbyStep = {
   promote: 14,
   /** Opens a shard of a promoted cluster to clients. */
   open: 15,
-  /** Claims a closed shard for a follower, and empties it unless this resync already has (decision 203). Since format 6. */
+  /** Claims a closed shard for a follower, and empties it unless this resync already has (docs/internals/standby.md#resync). Since format 6. */
   reset: 16,
 } as const;
 

@@ -12,7 +12,7 @@ import { PERIOD, type Run, recordsOf, type State, stepsOf } from './commands.ts'
 const STARTED: Run = { step: 0, claim: 0, data: 0, seen: [] };
 const ENDED: Run = { ...STARTED, step: -1 };
 
-/** A primary, two standbys and their succession records (decision 206). A command that crashes takes no further step. */
+/** A primary, two standbys and their succession records (docs/internals/standby.md#succession-records). A command that crashes takes no further step. */
 export class SuccessionModel implements TransitionModel<State> {
   readonly initial: State;
   readonly #bounds: Bounds;

@@ -4,7 +4,7 @@ import { isLockKey } from '@flotilla/wire';
 
 /** The records that `load` and `restore --prefix` do not copy as they do the others. */
 
-/** Either choice can be wrong for the application, so the operator makes it (decision 241). */
+/** Either choice can be wrong for the application, so the operator makes it (docs/internals/backups.md#work-queues). */
 export const QUEUE_CHOICE: string =
   'Add --queues or --skip-queues. ' +
   'With --queues, the jobs that were completed since the copy was made run again, and repeat their effects outside the keys that are reset. ' +

@@ -15,7 +15,7 @@ function isRegularFile(path: string): Promise<boolean> {
 }
 
 /**
- * Encrypts each file with the key that is first in the key file at that moment (decision 131). Removed keys still decrypt,
+ * Encrypts each file with the key that is first in the key file at that moment (docs/internals/backups.md#encryption). Removed keys still decrypt,
  * because a half-written key file cannot be told from one that has fewer keys.
  */
 export class RotatingKeys implements BackupStore {

@@ -12,7 +12,7 @@ import { WorkersFound } from '../../data/transfer/workers-found.ts';
 import { printable } from '../../framework/text/bytes.ts';
 import { WriteWindow } from './write-window.ts';
 
-/** Keeps the restore or load of a queue from running beside its workers, or after them (decision 241). */
+/** Keeps the restore or load of a queue from running beside its workers, or after them (docs/internals/backups.md#work-queues). */
 
 /** A worker leaves no sign between two jobs, so the queues are inspected several times. */
 const INSPECTIONS = 20;

@@ -9,7 +9,7 @@ import { isValidSignature } from './signature.ts';
 import { readJson, writeJson } from './store-io.ts';
 
 /**
- * The file that proves which backups and points a backup continues (decision 155). It is separate from the manifest, because
+ * The file that proves which backups and points a backup continues (docs/internals/backups.md#timelines). It is separate from the manifest, because
  * released versions reject a manifest with unknown fields.
  */
 

@@ -17,7 +17,7 @@ import type { Ancestor, Ancestry } from './ports.ts';
 import { RestoreSteps } from './restore-steps.ts';
 
 /**
- * Reads a cluster's ancestry from its history of configs, which names every backup (decision 155). Disks that return to an
+ * Reads a cluster's ancestry from its history of configs, which names every backup (docs/internals/backups.md#timelines). Disks that return to an
  * earlier copy lose these entries together with the writes.
  */
 

@@ -10,7 +10,7 @@ import type { RestoreSource } from './ports.ts';
 import { chooseOwners } from './range-owners.ts';
 import { refusal } from './restore-target.ts';
 
-/** The requests to the controller with which a closed cluster gets the shards of a backup (decision 223). */
+/** The requests to the controller with which a closed cluster gets the shards of a backup (docs/internals/backups.md#creating-the-ranges-of-a-target). */
 
 const POLL_MS_MIN = 10;
 const POLL_MS_MAX = 500;

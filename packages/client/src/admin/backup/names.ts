@@ -26,7 +26,7 @@ export function backupStartTime(id: string): number {
 }
 
 /**
- * Whether the time in a name is so long before a backup or a point that a wrong clock is an unlikely cause (decision 156).
+ * Whether the time in a name is so long before a backup or a point that a wrong clock is an unlikely cause (docs/internals/backups.md#choosing-and-pruning-backups).
  * It is no reason to delete anything.
  * @internal
  */

@@ -6,7 +6,7 @@ import type { ClientCore } from '../../core/index.ts';
 import { UnavailableError } from '../../errors.ts';
 import type { CallOptions } from '../../promise-operations.ts';
 
-/** The splits of a range cluster, as its backups and points record them (decision 198). */
+/** The splits of a range cluster, as its backups and points record them (docs/internals/backups.md#backups-of-ranges). */
 
 const POLL_MS = 20;
 const PUBLICATION_MS = 30_000;

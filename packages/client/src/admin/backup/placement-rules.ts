@@ -5,7 +5,7 @@ import { lockPrefixesOf, placedShards, prefixesOf } from '@flotilla/wire/interna
 import { poolObstacle, prefixPlacementsOf } from '@flotilla/wire/internal/pools';
 import { refusal } from './restore-target.ts';
 
-/** Decides whether a cluster keeps the placed keys of a backup in their regions (decision 190). */
+/** Decides whether a cluster keeps the placed keys of a backup in their regions (docs/internals/backups.md#placement-rules). */
 
 const SKIP_ADVICE = 'To allow these keys in any region, add --skip-placement';
 

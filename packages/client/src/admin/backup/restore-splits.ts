@@ -22,7 +22,7 @@ import {
   SMALL_STEPS_MAX,
 } from './restore-target.ts';
 
-/** Gives an empty cluster the shards of a backup (decisions 198 and 223). */
+/** Gives an empty cluster the shards of a backup (docs/internals/backups.md#creating-the-ranges-of-a-target). */
 
 interface PrepareOptions extends CallOptions {
   readonly onProgress: (progress: Pick<SplitProgress, 'done' | 'total'>) => void;

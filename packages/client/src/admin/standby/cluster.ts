@@ -161,7 +161,7 @@ export class StandbyCluster {
     this.#setClaimAbove(this.#ownClaim, this.#ownClaim + 1);
   }
 
-  /** Clients order their sites by the claim with which each was opened (decision 205). `notBeforeMs` covers a slow clock. */
+  /** Clients order their sites by the claim with which each was opened (docs/internals/standby.md#choosing-a-site). `notBeforeMs` covers a slow clock. */
   raiseClaimToTime(notBeforeMs = 0): void {
     const claim = 1000 * Math.max(Math.floor(this.core.ports.clock.wallMs()), notBeforeMs);
     if (claim > this.#ownClaim) this.#setClaimAbove(this.#ownClaim, claim);

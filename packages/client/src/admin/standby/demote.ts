@@ -36,7 +36,7 @@ export async function close(cluster: StandbyCluster): Promise<boolean> {
   return changed;
 }
 
-/** Closes a primary, and waits until its archiver has stored all its writes (decision 191). */
+/** Closes a primary, and waits until its archiver has stored all its writes (docs/internals/standby.md). */
 export async function demote(cluster: StandbyCluster, options: DemoteOptions): Promise<DemotionResult> {
   const { to, signKey, onProgress } = options;
   const { clusterId } = cluster.core;

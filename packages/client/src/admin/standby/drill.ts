@@ -2,7 +2,7 @@ import { DRILL_SHARD_COUNT } from '@flotilla/wire/internal/cluster-role';
 import type { StandbyCluster } from './cluster.ts';
 import type { StandbyView } from './view.ts';
 
-/** A drill cluster has the open shards of a primary, and the role of a standby (decision 245). */
+/** A drill cluster has the open shards of a primary, and the role of a standby (docs/internals/standby.md#drills). */
 
 export function recordDrill(cluster: StandbyCluster): Promise<void> {
   return cluster.recordRole('standby', DRILL_SHARD_COUNT);

@@ -20,7 +20,7 @@ interface Demotion {
   readonly shards: Awaited<ReturnType<typeof closeShards>>;
 }
 
-/** Demotes the cluster of an archiver once its destination records a takeover (decision 206). */
+/** Demotes the cluster of an archiver once its destination records a takeover (docs/internals/standby.md#succession-records). */
 class Fence {
   readonly #cluster: StandbyCluster;
   readonly #options: FollowOptions;

@@ -45,7 +45,7 @@ interface Following {
   isApplying: boolean;
 }
 
-/** Keeps a standby at the newest point of a destination (decision 191). */
+/** Keeps a standby at the newest point of a destination (docs/internals/standby.md). */
 export class Follower {
   readonly #cluster: StandbyCluster;
   readonly #options: FollowStandbyOptions;

@@ -28,7 +28,7 @@ interface Search {
 }
 
 /**
- * Finds the point that continues a standby (decision 192). That is usually its successor in the same chain. It can also be a
+ * Finds the point that continues a standby (docs/internals/standby.md#following). That is usually its successor in the same chain. It can also be a
  * point that overlaps it: one that an archiver wrote after a failure, or one in the chain of a later backup.
  */
 export class PointFeed {

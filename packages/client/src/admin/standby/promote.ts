@@ -38,7 +38,7 @@ export async function planOnly(cluster: StandbyCluster, options: PromoteOptions)
   return plan;
 }
 
-/** Opens a standby at its last point (decision 191). */
+/** Opens a standby at its last point (docs/internals/standby.md). */
 export async function promote(cluster: StandbyCluster, options: PromoteOptions): Promise<PromotionResult> {
   const view = await cluster.inspect();
   const facts = await walkToLastPoint(cluster, view, options);

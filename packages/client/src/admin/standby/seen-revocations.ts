@@ -3,7 +3,7 @@ import { revocationsOf, withRevocations } from '@flotilla/wire/internal/revocati
 
 /**
  * Extends an incomplete record of revocations by what the policy of the standby's previous point has or had, and this one
- * lacks. The standby stores the result with its point (decision 201).
+ * lacks. The standby stores the result with its point (docs/internals/standby.md#users-and-roles).
  */
 export function withSeenRevocations(auth: string, previous: string): string {
   if (auth === previous || auth === '' || previous === '') return auth;

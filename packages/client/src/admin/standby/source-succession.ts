@@ -20,7 +20,7 @@ import type { PointState } from './view.ts';
 
 type Assessment = Pick<PromotionFacts, 'isLossless' | 'isReplica' | 'successorClusterId' | 'finding'>;
 
-/** See decision 228. */
+/** See docs/internals/standby.md#replicated-destinations. */
 const REPLICA = 'the demotion was replicated from another bucket, so this one may lack a later undo';
 
 /** What a standby learns from the succession records about its primary. */

@@ -13,7 +13,7 @@ import { refusal } from '../backup/restore-target.ts';
 import type { StandbyCluster } from './cluster.ts';
 import type { PromoteOptions, UserPlan } from './types.ts';
 
-/** Gives a standby the users and roles of its primary (decision 201). */
+/** Gives a standby the users and roles of its primary (docs/internals/standby.md#users-and-roles). */
 
 const CHANGES_AT_ONCE = 16;
 

@@ -1,4 +1,4 @@
-/** The time of a backup or a restore point (decision 141). */
+/** The time of a backup or a restore point (docs/internals/backups.md#choosing-and-pruning-backups). */
 
 type Shards = readonly { readonly time: number }[];
 

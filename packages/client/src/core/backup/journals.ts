@@ -48,7 +48,7 @@ export interface JournalSurvey {
   readonly archivedAt: number;
 }
 
-/** The steps of one archiver (decision 132). After a failure, each can be repeated. */
+/** The steps of one archiver (docs/internals/backups.md#restore-points). After a failure, each can be repeated. */
 export class Journals {
   readonly #core: ClientCore;
   readonly #calls: GroupCalls;

@@ -1,6 +1,6 @@
 import type { ClusterConfig } from '@flotilla/wire';
 
-/** Decides whether the groups have reported every shard (decision 198). */
+/** Decides whether the groups have reported every shard (docs/internals/backups.md#backups-of-ranges). */
 
 type Reported = readonly { readonly shard: number; readonly divisions?: number }[];
 

@@ -18,7 +18,7 @@ const ROLE_CHANGED = replacedFailure(
 
 const BECAME_DRILL = replacedFailure('the standby has become a drill, and the primary may still serve');
 
-/** Tracks whether the client's cluster is or was closed (decision 204). */
+/** Tracks whether the client's cluster is or was closed (docs/internals/standby.md#a-closed-cluster). */
 export class Closure {
   /** Whether the client belongs to one period of its cluster as the primary. It then waits for no undo. */
   isFinal = false;
@@ -39,7 +39,7 @@ export class Closure {
       this.report(BECAME_DRILL);
       return BECAME_DRILL;
     }
-    // For a client with several sites, a drill cluster is still a standby (decision 245).
+    // For a client with several sites, a drill cluster is still a standby (docs/internals/standby.md#drills).
     const role = this.isFinal && siteRoleOf(config) === 'drill' ? 'standby' : closedRoleOf(config);
     const claim = config.extensions?.standby?.claim ?? 0;
     this.#firstClaim ??= claim;

@@ -7,7 +7,7 @@ import type { LogClock } from '../../log-clock.ts';
 import type { StoreContext } from '../../node/context.ts';
 import { isDataReplica } from '../../node/data-replicas.ts';
 
-/** The state of a standby. Shard 0 closes first and opens last, so its leader reports for the cluster (decision 193). */
+/** The state of a standby. Shard 0 closes first and opens last, so its leader reports for the cluster (docs/internals/standby.md#health). */
 
 /** A follower reports every 5 s. This allows for an election and for a restart of the follower. */
 export const FOLLOWER_SILENT_MS_MAX = 30_000;

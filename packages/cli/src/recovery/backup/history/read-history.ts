@@ -3,7 +3,7 @@ import { BackupError, backupStartTime, countChanges } from '@flotilla/client';
 import type { Instant, Unplaced } from '@flotilla/client/internal/timelines';
 import type { Destination } from '../../destination/destination.ts';
 
-/** Joins the restore points of all backups into the history of one prefix (decision 142). */
+/** Joins the restore points of all backups into the history of one prefix (docs/internals/backups.md#the-history-of-a-prefix). */
 
 /** The changes between two instants. */
 export interface Change {

@@ -61,7 +61,7 @@ const FINAL_REASONS: ReadonlySet<unknown> = new Set([
 const STORE_METHODS = ['write', 'read', 'directories', 'files', 'delete', 'deleteDirectory'] as const;
 
 /**
- * Keeps a store up to date with a cluster (decision 133). While a full backup runs, each point is appended to both its chain
+ * Keeps a store up to date with a cluster (docs/internals/backups.md#chains-of-points). While a full backup runs, each point is appended to both its chain
  * and that of the previous backup. Every backup's directory is therefore complete by itself.
  */
 export class Archiver {

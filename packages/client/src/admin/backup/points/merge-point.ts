@@ -12,7 +12,7 @@ import type { RestoreSource } from '../ports.ts';
 import { byTypeAndKey, merge, overlay, type SortedChanges } from './sort-changes.ts';
 import type { Spool } from './spool.ts';
 
-/** Merges a backup and the sorted journals after it into the shards of a restore point (decision 188). */
+/** Merges a backup and the sorted journals after it into the shards of a restore point (docs/internals/backups.md#journals-in-a-split). */
 
 export interface PointParts {
   readonly base: RestoreSource;

@@ -11,7 +11,7 @@ const INTERVAL_MS_MIN = 2_000;
 const RETRY_MS = 1_000;
 
 /**
- * Shows in the destination that the cluster serves (decision 206). It runs beside the archiver's steps, which can be long, rare
+ * Shows in the destination that the cluster serves (docs/internals/standby.md#succession-records). It runs beside the archiver's steps, which can be long, rare
  * or failing.
  */
 export class SignsOfLife {

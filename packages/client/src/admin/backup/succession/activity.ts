@@ -7,7 +7,7 @@ import type { ArchiveStore } from '../ports.ts';
 import { readSign, type SignOfLife } from './sign-file.ts';
 import type { SuccessionState } from './state.ts';
 
-/** Finds out from a destination whether a cluster serves (decision 206). */
+/** Finds out from a destination whether a cluster serves (docs/internals/standby.md#succession-records). */
 
 /** The default interval between points. Nothing shorter is assumed of an archiver that states no interval. */
 const INTERVAL_MS = 10_000;

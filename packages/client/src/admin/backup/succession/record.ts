@@ -1,4 +1,4 @@
-/** The records that say which cluster is the primary (decision 206). Each is about one cluster, and never changes. */
+/** The records that say which cluster is the primary (docs/internals/standby.md#succession-records). Each is about one cluster, and never changes. */
 
 /** A restore point or a backup. */
 export interface PointRef {

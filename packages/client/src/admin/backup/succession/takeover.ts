@@ -17,7 +17,7 @@ import type { RecordKeys } from './record-file.ts';
 import { SuccessionRecords } from './records.ts';
 import { lastEntries, mayBeReplaced, replacementText, stateOf, takeoverBy } from './state.ts';
 
-/** An explicit takeover, which makes the archiver of the former primary demote its cluster (decision 206). */
+/** An explicit takeover, which makes the archiver of the former primary demote its cluster (docs/internals/standby.md#succession-records). */
 
 export interface Start {
   /** Its ID is empty if the destination has nothing as old as the successor's data. */

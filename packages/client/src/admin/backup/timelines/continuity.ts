@@ -3,7 +3,7 @@ import { lacksAncestor } from '../ancestry.ts';
 import { BackupError } from '../backup-error.ts';
 import { ancestryOf, type Chain, type Instant, lastOf } from './model.ts';
 
-/** Decides whether a backup continues earlier backups of its cluster, and their points (decision 155). */
+/** Decides whether a backup continues earlier backups of its cluster, and their points (docs/internals/backups.md#timelines). */
 
 export const Continuity = {
   /** The revisions or the points show two histories. */

@@ -4,7 +4,7 @@ import type { Ancestry } from '../ports.ts';
 import type { PointRef, Takeover } from '../succession/record.ts';
 import type { Listed } from './catalog.ts';
 
-/** The model of a backup destination, from which every command decides (decision 156). */
+/** The model of a backup destination, from which every command decides (docs/internals/backups.md#choosing-and-pruning-backups). */
 
 /** What a manifest or the header of a point says about the data. */
 export interface Position {

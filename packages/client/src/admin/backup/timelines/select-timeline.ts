@@ -20,7 +20,7 @@ import {
   type Unplaced,
 } from './model.ts';
 
-/** Selects the timeline that a command reads. It follows recorded takeovers, and infers none (decision 207). */
+/** Selects the timeline that a command reads. It follows recorded takeovers, and infers none (docs/internals/backups.md#successors). */
 
 export const LATEST: number = Number.POSITIVE_INFINITY;
 

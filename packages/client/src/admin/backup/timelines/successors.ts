@@ -9,7 +9,7 @@ import {
 import { replacementText } from '../succession/state.ts';
 import { clusterOf, type Model, originOf, type Timeline } from './model.ts';
 
-/** Links the timelines of a destination by its succession records (decision 207). */
+/** Links the timelines of a destination by its succession records (docs/internals/backups.md#successors). */
 
 function periodOf(timeline: Timeline): ClusterPeriod {
   return { clusterId: clusterOf(timeline), since: periodStartAt(originOf(timeline.chains)) };

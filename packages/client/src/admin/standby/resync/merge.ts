@@ -10,7 +10,7 @@ import { mergedCount } from './layout.ts';
 
 const MOVE_POLL_MS = 200;
 
-/** Undoes the splits that the source lacks, or takes its shard count, once this follower has emptied and claimed all shards (decision 215). */
+/** Undoes the splits that the source lacks, or takes its shard count, once this follower has emptied and claimed all shards (docs/internals/standby.md#merging-emptied-shards). */
 export async function mergeEmptied(
   cluster: StandbyCluster,
   before: StandbyView,

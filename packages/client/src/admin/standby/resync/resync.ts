@@ -16,7 +16,7 @@ import { hasAllWrites, verifyLastWrites } from './last-writes.ts';
 import { checkLayout, mergedCount } from './layout.ts';
 import { checkNotOlder, checkPrimary } from './source.ts';
 
-/** Empties a standby that cannot continue, or a demoted cluster. The follower then loads it like a new one (decision 203). */
+/** Empties a standby that cannot continue, or a demoted cluster. The follower then loads it like a new one (docs/internals/standby.md#resync). */
 
 /** The problems that a later full backup avoids. The others end when an operator removes their cause. */
 const PROBLEMS: ReadonlySet<string> = new Set<StandbyProblem['reason']>([

@@ -13,7 +13,7 @@ import { commitResync, needsResync, planResync } from './resync.ts';
 
 const POLL_MS = 500;
 
-/** A resync that ends with the load. It leaves the load to a follower that takes over, and resumes if that one stops (decision 203). */
+/** A resync that ends with the load. It leaves the load to a follower that takes over, and resumes if that one stops (docs/internals/standby.md#resync). */
 export class ResyncRun {
   readonly #cluster: StandbyCluster;
   readonly #options: ResyncStandbyOptions;
