@@ -1,4 +1,4 @@
-// Turns the package `flotilla` into the files that `deploy/Dockerfile` adds to its base image (decision 230).
+// Turns the package `flotilla` into the files that `deploy/Dockerfile` adds to its base image (tools/README.md#the-image).
 // Nothing that is installed here runs, so any machine can assemble any architecture.
 import { execFileSync } from 'node:child_process';
 import { chmodSync, cpSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';

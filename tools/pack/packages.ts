@@ -1,4 +1,4 @@
-// Builds the two installable packages, `flotilla` and `@flotilla/client` (decision 65).
+// Builds the two installable packages, `flotilla` and `@flotilla/client` (tools/README.md#the-packages).
 import { execFileSync } from 'node:child_process';
 import { cpSync, globSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';

@@ -45,7 +45,7 @@ export interface ProcessHooks {
 
 /** Runs until a signal; resolves to the exit code. Rejects if the store cannot start. */
 export async function runStoreProcess(config: StoreConfig, hooks: ProcessHooks): Promise<number> {
-  // Under overload, the free blocks that glibc keeps by default would exceed a small container (decision 219).
+  // Under overload, the free blocks that glibc keeps by default would exceed a small container (docs/internals/memory.md#small-containers).
   if (isMemorySmall()) setAllocatorThresholds();
   setTimeout(collectLessOften, FLAG_DELAY_MS).unref();
   const { logFd } = hooks;

@@ -1,7 +1,7 @@
 import { constants } from 'node:os';
 import { onShutdownSignal } from './shutdown-signals.ts';
 
-/** What each signal does to a `flotilla` process (decision 178). The libraries must not import this module. */
+/** What each signal does to a `flotilla` process (packages/cli/README.md#design). The libraries must not import this module. */
 
 /** A service runs unattended. `lock` must outlive the command that it runs. */
 export type ProcessKind = 'service' | 'lock' | 'command';

@@ -9,7 +9,7 @@ const DEFAULT_SHARE = 0.75;
 /** The largest default budget outside a container. Without a container limit, the machine may be shared. */
 const UNLIMITED_DEFAULT_BYTES_MAX = 2_048 * MIB;
 
-/** In a container or machine below this size, a store frees its garbage sooner (decision 219). */
+/** In a container or machine below this size, a store frees its garbage sooner (docs/internals/memory.md#small-containers). */
 const SMALL_BYTES = 1_280 * MIB;
 /** The part of the budget's share for the process that an empty store leaves to its clients. */
 const BOUND_BYTES_MIN = 256 * MIB;

@@ -1,7 +1,7 @@
 import { createRequire } from 'node:module';
 import type * as Ffi from 'ffi-rs';
 
-/** Makes the allocator of glibc return freed memory to the system (decision 218). Node.js does not offer these calls. */
+/** Makes the allocator of glibc return freed memory to the system (docs/internals/memory.md#memory-after-a-burst). Node.js does not offer these calls. */
 
 const LIBRARY = 'libc.so.6';
 

@@ -3,7 +3,7 @@ import { releaseFreePages } from './allocator.ts';
 import { collectGarbage } from './full-collection.ts';
 import { residentBytes } from './resident.ts';
 
-/** V8 collects garbage when a program allocates, so an idle store would keep the buffers of its last burst (decision 218). */
+/** V8 collects garbage when a program allocates, so an idle store would keep the buffers of its last burst (docs/internals/memory.md#memory-after-a-burst). */
 
 const MIB = 1024 * 1024;
 const SAMPLE_MS = 3_000;

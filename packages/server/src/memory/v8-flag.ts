@@ -11,7 +11,7 @@ export function hasCollectionFlag(v8Version: string): boolean {
 
 /**
  * Otherwise V8 runs a full collection after every 64 MiB of buffers, even if most were freed (decision 42). A small
- * container needs those collections (decision 219).
+ * container needs those collections (docs/internals/memory.md#small-containers).
  */
 export function collectLessOften(): void {
   if (isMemorySmall() || !hasCollectionFlag(process.versions.v8)) return;

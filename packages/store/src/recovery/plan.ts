@@ -32,7 +32,7 @@ import { afterSplits } from './plan-splits.ts';
 import type { ReplicaContent, SurvivorReport } from './report.ts';
 import { type GroupRemains, remainsOf, replicaOn } from './survivors.ts';
 
-/** Decides how a cluster continues on its surviving stores (decision 75). A pure function of their reports. */
+/** Decides how a cluster continues on its surviving stores (docs/internals/consensus.md#recovery). A pure function of their reports. */
 
 /** More revisions than a shard can have taken without any survivor seeing them. */
 const REVISION_GAP = 2 ** 40;

@@ -2,7 +2,7 @@ import { allocateShortLived } from '@flotilla/base';
 import { FRAME_HEADER_BYTES } from '@flotilla/wire';
 
 /**
- * The spare buffers in which replies are encoded (decision 171). A new buffer costs more than a get, and a page would
+ * The spare buffers in which replies are encoded (docs/internals/memory.md#buffers-of-replies). A new buffer costs more than a get, and a page would
  * outgrow six of them. A spare buffer still holds an earlier reply, so its user must write every byte that it sends.
  */
 

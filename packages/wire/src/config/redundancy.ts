@@ -17,7 +17,7 @@ export function underReplicatedGroups({ controller, groups }: ClusterConfig): Gr
 }
 
 /**
- * Whether only an operator can have given a group fewer than three voters, by naming its stores (decision 154). That is so
+ * Whether only an operator can have given a group fewer than three voters, by naming its stores (docs/internals/placement.md#missing-voters). That is so
  * if the cluster has had three stores from its start, and no recovery has removed voters.
  */
 export function hasChosenVoterCounts(clusterId: string, { controller }: ClusterConfig): boolean {

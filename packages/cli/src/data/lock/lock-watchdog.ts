@@ -1,7 +1,7 @@
 import { createInterface } from 'node:readline';
 import { ProcessGroup } from './process-group.ts';
 
-/** A process that ends the command of `flotilla lock` if `flotilla lock` itself is killed or suspended (decision 178). */
+/** A process that ends the command of `flotilla lock` if `flotilla lock` itself is killed or suspended (packages/cli/README.md#design). */
 
 /** One JSON line of standard input. Each replaces the previous one. */
 export interface WatchdogTerms {

@@ -9,7 +9,7 @@ const IDLE_MS = 90_000;
 
 /**
  * Runs jobs on a worker thread, which starts for a job and ends when idle. If the thread cannot start, the job runs on the
- * calling thread, because the store must still be able to flush and to stop (decision 218).
+ * calling thread, because the store must still be able to flush and to stop (docs/internals/memory.md#memory-at-rest).
  */
 export class WorkerRunner implements JobRunner {
   readonly #directory: string;
