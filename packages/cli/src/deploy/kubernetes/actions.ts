@@ -23,7 +23,7 @@ import {
 } from './secrets.ts';
 import { DAYS_DEFAULT, maxStoresOption, settingsOf } from './settings.ts';
 
-/** The actions of `flotilla kubernetes` (decision 176). None of them contacts a cluster. */
+/** The actions of `flotilla kubernetes` (docs/internals/kubernetes.md). None of them contacts a cluster. */
 
 interface Report {
   /** Printed with `--json`. The field names are a public interface. */

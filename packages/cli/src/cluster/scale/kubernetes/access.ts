@@ -2,7 +2,7 @@ import type { Db } from '@flotilla/client';
 import { CommandFailure } from '../../../framework/failure.ts';
 import { readTokens } from '../../../framework/token-files.ts';
 
-/** Enables access control in a new cluster, and checks the scaler's own rights (decision 177). */
+/** Enables access control in a new cluster, and checks the scaler's own rights (docs/internals/kubernetes.md). */
 
 /** The keys that the user `app` may use. `deploy/components/gateway-prefix` stores the keys of Redis clients under `redis/`. */
 const APP_PREFIXES = ['app/', 'redis/'];

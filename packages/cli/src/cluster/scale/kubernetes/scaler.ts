@@ -19,7 +19,7 @@ import { checkSpread } from './spread.ts';
 
 const TARGET_AGE_MS_MAX = 15_000;
 
-/** Makes a StatefulSet and its cluster follow the wanted number of stores (decision 125). */
+/** Makes a StatefulSet and its cluster follow the wanted number of stores (docs/internals/kubernetes.md). */
 export class Scaler {
   readonly #objects: KubernetesObjects;
   readonly #connect: () => Promise<Db>;
