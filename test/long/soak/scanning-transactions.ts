@@ -33,7 +33,7 @@ async function takeSeats({ db, scale }: Context, signal: AbortSignal): Promise<v
   assert.equal(await audit(), CALLERS * rounds);
 }
 
-/** Only with several groups do commits leave intents, and validate their ranges by reads. The second run meets moving shards. */
+/** Only with several groups do commits leave intents. The second run meets moving shards. */
 export async function scanningTransactions(context: Context, signal: AbortSignal): Promise<void> {
   const { deployment } = context;
   await deployment.flotilla('join', '2', '--stores', 's2,s3,s4', '--wait');

@@ -1,12 +1,14 @@
 import { ConflictError, type Db, type Tx } from '@flotilla/client';
 import { DataGroup } from '@flotilla/kv';
-import { Op, partsOf } from '@flotilla/wire';
+import { partsOf } from '@flotilla/wire';
 import { afterEach, describe, expect, test, vi } from 'vitest';
+import { ClientCore } from '../../../packages/client/src/core/client-core.ts';
+import { Step } from '../../../packages/client/src/core/transactions/step.ts';
 import { TransactionApplier } from '../../../packages/kv/src/transactions/applier.ts';
 import { credentialOf, secure } from '../../support/store/auth.ts';
 import { ClusterFixture } from '../../support/store/cluster.ts';
 
-// Transactions that scan enough shards to validate their ranges by reads.
+// Transactions that scan the shards of several groups.
 vi.setConfig({ testTimeout: 60_000 });
 afterEach(() => void vi.restoreAllMocks());
 
@@ -34,16 +36,13 @@ async function workOf(db: Db, cluster: ClusterFixture, body: (tx: Tx) => Promise
 }
 
 const READING = { reads: 4, commands: [] };
-const WRITING = { reads: 4, commands: [Op.prepare, Op.commit, Op.resolve, Op.dropDecision] };
 const countAndWrite = async (tx: Tx) => tx.put('a/0', `${await count(tx)}`);
 
-test.each([64, 256])('a transaction with a scan costs two reads per group with %i shards', (shardCount) =>
+test.each([64, 256])('a transaction that only scans costs two reads per group with %i shards', (shardCount) =>
   withRecords(async (db, cluster) => {
     expect(await workOf(db, cluster, count)).toEqual(READING);
     const last = (tx: Tx) => Array.fromAsync(tx.scan({ prefix: 'a/', reverse: true, limit: 2 }));
     expect(await workOf(db, cluster, last)).toEqual(READING);
-    expect(await workOf(db, cluster, countAndWrite)).toEqual(WRITING);
-    expect((await db.get('a/0'))?.text()).toBe('10');
   }, shardCount),
 );
 
@@ -51,7 +50,9 @@ test('a user needs only the rights to the range and the keys', () =>
   withRecords(async (_, cluster) => {
     await secure(cluster);
     const alice = await cluster.connect(credentialOf('alice'));
-    expect(await workOf(alice, cluster, countAndWrite)).toEqual(WRITING);
+    expect(await workOf(alice, cluster, count)).toEqual(READING);
+    await alice.transaction(countAndWrite);
+    expect((await alice.get('a/0'))?.text()).toBe('10');
     const foreign = alice.transaction((tx) => tx.scan({ prefix: 'b/' }).toArray());
     await expect(foreign).rejects.toMatchObject({ code: 'FLOTILLA_PERMISSION_DENIED' });
   }));
@@ -103,6 +104,28 @@ test('concurrent transactions that insert into their range see each other', () =
       });
     expect((await Promise.all([0, 1, 2, 3, 4].map(insert))).sort()).toEqual([10, 11, 12, 13, 14]);
   }));
+
+test.each([1, 2])('a snapshot during a commit has no later insert into its range in group %i', (gid) =>
+  withRecords(async (db, cluster) => {
+    const other = await cluster.connect();
+    const shard = cluster.config.shards.findIndex(({ owner }) => owner === gid);
+    const { submit } = ClientCore.prototype;
+    vi.spyOn(ClientCore.prototype, 'submit').mockImplementation(function (this: ClientCore, operation) {
+      const isCommit = operation instanceof Step && operation.changesData;
+      if (isCommit) cluster.time.set(500, () => submit.call(this, operation));
+      else submit.call(this, operation);
+    });
+    const committing = db.transaction(async (tx) => tx.put('total', `${await count(tx)}`));
+    await sleep(cluster, 100);
+    const inserting = other.put(cluster.keys(shard, 1, 'a/new')[0] as string, 'v');
+    await sleep(cluster, 100);
+    await using snapshot = await other.snapshot({ prefix: '' });
+    await Promise.all([committing, inserting]);
+    // The snapshot precedes the transaction, which must therefore have seen all its records.
+    expect(await snapshot.get('total')).toBeUndefined();
+    expect(await snapshot.count({ prefix: 'a/' })).toBe(Number((await db.get('total'))?.text()));
+  }),
+);
 
 test('a long scan has one check per shard', () =>
   withRecords(async (db) => {

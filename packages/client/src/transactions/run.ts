@@ -68,9 +68,7 @@ function finish(
   contender.beforeCommit(run);
   const { checks, writes } = receipt?.addTo(run) ?? run;
   const isReadOnly = tx.explicit.length === 0 && writes.length === 0;
-  // A prepare ends the reservation in its shard, so it must lock the scanned ranges there too.
-  const lockedShardsMax = contender.hasReservation ? Number.POSITIVE_INFINITY : undefined;
-  const request = { checks, writes, priority, tickets, lockedShardsMax };
+  const request = { checks, writes, priority, tickets };
   return (isReadOnly ? validate : commit)(scope, request, options, tx.results);
 }
 

@@ -236,7 +236,7 @@ export class GroupReader {
   }
 }
 
-/** Whether an attempt other than `own` has prepared a write in the range of a scan. */
+/** Whether an attempt other than `own` has prepared a write in the range of a scan. Only clients of 0.8.0 name one. */
 function isLocked({ locked }: ShardSelection, read: Read, own?: RangeValidation['attempt']): boolean {
   const spans = [scannedSpan(read, undefined)];
   return locked

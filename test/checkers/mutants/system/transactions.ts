@@ -80,9 +80,9 @@ const validation: readonly Row[] = [
   ],
   [
     'transaction-stamp-ignores-locks',
-    'a read confirms a range only if no other attempt has prepared a write in it',
-    ['write skew'],
-    skew,
+    'a read confirms a range only if no attempt has prepared a write in it',
+    ['a range after a prepared insert'],
+    { test: 'packages/kv/src/transactions/range-validation.test.ts' },
     changeOf('kv/group/group-reader.ts')('!isLocked(selection, read, attempt)', 'true'),
   ],
   [

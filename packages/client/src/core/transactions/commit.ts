@@ -38,7 +38,7 @@ import {
   type TransactionRequest,
 } from './parts.ts';
 import { longerPatience, patienceForSize } from './patience.ts';
-import { type MergedRange, planValidation, ValidationRead } from './range-validation.ts';
+import { type MergedRange, rangesToValidate, ValidationRead } from './range-validation.ts';
 import { Step } from './step.ts';
 import type { Tickets } from './tickets.ts';
 
@@ -65,8 +65,6 @@ interface OpenAttempt {
   /** The parts in the home's group, the home's own first. */
   readonly local: readonly Part[];
   readonly participants: readonly number[];
-  /** The ranges to validate between the prepares and the commit. */
-  readonly ranges: readonly MergedRange[];
   /** From now on only the home's answer can prove that the attempt did not commit. */
   mayCommit: boolean;
 }
@@ -76,7 +74,7 @@ interface OpenAttempt {
  * other groups. An attempt that fails without a conflict is followed by a new one. On success, none of `failure`,
  * `conflict` and `failedUpdate` is set.
  *
- * The first attempt may validate scanned ranges by reads. Later attempts lock and check them in every shard.
+ * A transaction that has only scanned first tries to validate its ranges by reads.
  */
 export class TransactionCommit {
   failure: ClientFailure | undefined;
@@ -147,12 +145,15 @@ export class TransactionCommit {
       this.#finish();
       return;
     }
-    const plan = this.#isFirstAttempt ? planValidation(core, this.#request) : undefined;
-    const ranges = plan?.ranges ?? [];
-    this.#parts = plan?.parts ?? partsByShard(core, this.#request);
-    const home = plan?.home ?? homeOf(core, this.#parts);
+    const ranges = this.#isFirstAttempt ? rangesToValidate(this.#request) : [];
+    if (ranges.length > 0) {
+      this.#validate(ranges);
+      return;
+    }
+    this.#parts = partsByShard(core, this.#request);
+    const home = homeOf(core, this.#parts);
     if (home === undefined) {
-      this.#validate(ranges, () => this.#finish());
+      this.#finish();
       return;
     }
     if (nowMs >= this.#deadline.atMs) {
@@ -171,8 +172,7 @@ export class TransactionCommit {
       return;
     }
     const { owner } = core.routes;
-    const isLocal = ({ shard }: Part): boolean =>
-      plan === undefined && !this.#preparesAll && owner[shard] === owner[home.shard];
+    const isLocal = ({ shard }: Part): boolean => !this.#preparesAll && owner[shard] === owner[home.shard];
     const others = this.#parts.filter((part) => part !== home);
     const remote = others.filter((part) => !isLocal(part));
     const { priority, tickets } = this.#request;
@@ -188,7 +188,6 @@ export class TransactionCommit {
       home: home.shard,
       local: [home, ...others.filter(isLocal)],
       participants: remote.map(({ shard }) => shard),
-      ranges,
       mayCommit: false,
     };
     this.#attempt = attempt;
@@ -269,21 +268,14 @@ export class TransactionCommit {
     } else if (attempt.mayCommit) {
       this.#finish();
     } else if (this.#steps.size === 0) {
-      this.#validate(attempt.ranges, () => this.#commit(attempt, false));
+      this.#commit(attempt, false);
     }
   }
 
-  /**
-   * Calls `next` if all ranges are unchanged. The transaction then takes effect at the moment when this method was called: it
-   * held all its locks, and each range was between its scan and its validation.
-   */
-  #validate(ranges: readonly MergedRange[], next: () => void): void {
-    if (ranges.length === 0) {
-      next();
-      return;
-    }
+  /** If all ranges are unchanged, the transaction takes effect now: each is between its scan and its validation. */
+  #validate(ranges: readonly MergedRange[]): void {
     for (const range of ranges) {
-      const read = new ValidationRead(range, this.#attempt?.id, () => this.#validated(read, next));
+      const read = new ValidationRead(range, () => this.#validated(read));
       read.deadlineMs = this.#deadline.atMs;
       this.#validations.add(read);
     }
@@ -291,7 +283,7 @@ export class TransactionCommit {
     for (const read of this.#validations) this.#core.submit(read);
   }
 
-  #validated(read: ValidationRead, next: () => void): void {
+  #validated(read: ValidationRead): void {
     if (!this.#validations.delete(read)) return;
     if (read.failure !== undefined) {
       this.#fail(read.failure);
@@ -299,7 +291,7 @@ export class TransactionCommit {
       this.#endAttempt();
       this.start();
     } else if (this.#validations.size === 0) {
-      next();
+      this.#finish();
     }
   }
 

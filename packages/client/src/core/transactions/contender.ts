@@ -72,10 +72,6 @@ export class Contender implements TicketOwner {
     return this.#waitDeadline.atMs;
   }
 
-  get hasReservation(): boolean {
-    return this.#reservation !== undefined;
-  }
-
   beforeCommit(run: Footprint): void {
     this.lastRun = run;
     if (run.writes.length > 0) this.#reservation?.beforeWrites();

@@ -35,8 +35,6 @@ export interface TransactionRequest {
   readonly priority: number;
   /** Lets the transaction queue for keys that others lock. */
   readonly tickets?: Tickets;
-  /** Ranges of up to this many shards are locked together with the keys, which saves a round trip. Default: 32. */
-  readonly lockedShardsMax?: number | undefined;
 }
 
 /** What one run of a transaction read and wrote. */

@@ -149,13 +149,7 @@ export class SimTransaction {
     const caller = this.#caller;
     const { core } = caller;
     const { priority, tickets } = this.#contender;
-    // Simulated clusters have few shards. Half of the transactions commit as in a large one.
-    const request = {
-      ...this.footprint,
-      priority,
-      tickets,
-      ...(priority % 2 === 0 && { lockedShardsMax: 0 }),
-    };
+    const request = { ...this.footprint, priority, tickets };
     this.outcome = 'unknown';
     caller.onCommit();
     const { failure, conflict, failedUpdate } = yield* resultOf<TransactionCommit>((done) =>
