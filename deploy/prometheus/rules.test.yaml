@@ -371,6 +371,21 @@ tests:
               summary: "Groups have fewer than three replicas, and survive no failure"
               runbook: docs/runbooks/alerts.md#flotillatoofewreplicas
 
+  - name: queues that are not monitored raise an alert, but a partial search does not
+    interval: 1m
+    input_series:
+      - { series: 'flotilla_queues_truncated{namespace="a", instance="s1"}', values: 1x20 }
+      - { series: 'flotilla_queues_truncated{namespace="b", instance="s1"}', values: 0x20 }
+      - { series: 'flotilla_queues_incomplete{namespace="b", instance="s1"}', values: 1x20 }
+    alert_rule_test:
+      - eval_time: 15m
+        alertname: FlotillaTooManyQueues
+        exp_alerts:
+          - exp_labels: { severity: warning, namespace: a }
+            exp_annotations:
+              summary: "A group has more work queues than it monitors"
+              runbook: docs/runbooks/alerts.md#flotillatoomanyqueues
+
   - name: a stalled queue raises one alert across a leader change, which ends when its workers return
     interval: 1m
     input_series:

@@ -261,6 +261,14 @@ spec:
             summary: "A job of a work queue has been due for more than ten minutes"
             runbook: docs/runbooks/alerts.md#flotillaqueuestalled
 
+        - alert: FlotillaTooManyQueues
+          expr: max by (namespace, job) (max_over_time(flotilla_queues_truncated[2m])) > 0
+          for: 10m
+          labels: { severity: warning }
+          annotations:
+            summary: "A group has more work queues than it monitors"
+            runbook: docs/runbooks/alerts.md#flotillatoomanyqueues
+
         - alert: FlotillaGatewayNotReady
           expr: flotilla_gateway_ready < 1
           for: 2m

@@ -39,7 +39,7 @@ test('the command and the metrics say that a group has more queues than it count
   await db.putMany(Array.from({ length: 1_001 }, (_, at) => [`{t}/queue/{${at}}/failed/1`, '{}'] as const));
   await until('the gauge', async () => {
     const page = await (await fetch(`http://${cluster.endpoints[0]}/metrics`)).text();
-    return page.includes('\nflotilla_queues_incomplete 1\n') || undefined;
+    return /\nflotilla_queues_incomplete 1\n.*\nflotilla_queues_truncated 1\n/s.test(page) || undefined;
   });
   const { err } = await call(['queue', 'stats', '--endpoints', cluster.endpoints.join()]);
   expect(err).toContain('a group counts at most 1,000 queues');

@@ -64,18 +64,29 @@ test.each(['hash', 'range'] as const)(
   },
 );
 
-test('a queue that the search misses appears with its next write', async () => {
-  const cluster = startCluster({ layout: 'range' });
-  const nested = 'tenants/15590/queue/{mail}/';
-  await withDb(cluster, async (db) => {
-    await db.putMany(Array.from({ length: 40_000 }, (_, at) => [`tenants/${10_000 + at}/name`, '']));
-    await db.putMany([timer(nested, 1)]);
-  });
-  restartAll(cluster);
-  expect(await listQueues(cluster)).toMatchObject({ queues: [], partlySearchedShards: 1 });
-  await withDb(cluster, (db) => db.putMany([timer(nested, 2)]));
-  expect((await listQueues(cluster)).queues).toMatchObject([{ due: 2 }]);
-});
+test.each(['its next write', 'further requests'])(
+  'a queue that the search misses appears with %s',
+  async (cause) => {
+    const cluster = startCluster({ layout: 'range' });
+    const nested = 'tenants/15590/queue/{mail}/';
+    await withDb(cluster, async (db) => {
+      await db.putMany(Array.from({ length: 40_000 }, (_, at) => [`tenants/${10_000 + at}/name`, '']));
+      await db.putMany([timer(nested, 1)]);
+    });
+    restartAll(cluster);
+    expect(await listQueues(cluster)).toMatchObject({ queues: [], partlySearchedShards: 1 });
+    if (cause === 'its next write') {
+      await withDb(cluster, (db) => db.putMany([timer(nested, 2)]));
+      expect((await listQueues(cluster)).queues).toMatchObject([{ due: 2 }]);
+      return;
+    }
+    for (let request = 0; request < 25; request++) {
+      cluster.run(1_100);
+      await listQueues(cluster);
+    }
+    expect(await listQueues(cluster)).toMatchObject({ queues: [{ due: 1 }], partlySearchedShards: 0 });
+  },
+);
 
 test('counts and lists stop at their limits, and groups stay quiescent', async () => {
   const cluster = startCluster({ layout: 'range' });

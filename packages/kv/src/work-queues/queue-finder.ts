@@ -1,4 +1,4 @@
-import { binaryText, prefixEnd } from '@flotilla/base';
+import { binaryText, EMPTY_BYTES, keyAfter, prefixEnd } from '@flotilla/base';
 import type { StateView } from '@flotilla/ports';
 import { hasHashTag } from '@flotilla/wire/internal/extent';
 import { GROUP_QUEUES_MAX, type QueueFigures, queuePrefixLength } from '@flotilla/wire/internal/work-queues';
@@ -8,9 +8,14 @@ import { countJobs } from './count-jobs.ts';
 import { KeyReader, type Steps } from './key-reader.ts';
 import { searchQueues } from './search.ts';
 
+/** The keys of a partly searched shard that each further request reads. */
+const SWEEP_KEYS = 2_000;
+
 interface Known {
   readonly prefixes: Map<string, Uint8Array>;
   search: 'needed' | 'running' | 'partial' | 'complete';
+  /** After a partial search, the keys before this one have been read in order. */
+  sweptTo: Uint8Array;
 }
 
 export interface FoundQueues {
@@ -23,7 +28,8 @@ export interface FoundQueues {
 
 /**
  * Finds the work queues of a group's shards, and counts their jobs. A replica remembers the queues in which it has created
- * a record, and searches each shard once for the others. Apply does not depend on any of this.
+ * a record, and searches each shard once for the others. If that search is partial, later requests read the shard piece by piece.
+ * Apply does not depend on any of this.
  *
  * The caller must abandon the steps for a shard once that copy no longer serves.
  */
@@ -64,8 +70,10 @@ export class QueueFinder {
       yield cost as number;
     }
     const isSearched = (): boolean => known.search === 'partial' || known.search === 'complete';
-    if (!isSearched() && this.#count < GROUP_QUEUES_MAX) {
+    if (known.search === 'partial') yield* this.#sweep(known, keys);
+    else if (!isSearched() && this.#count < GROUP_QUEUES_MAX) {
       known.search = 'running';
+      known.sweptTo = EMPTY_BYTES;
       const isComplete = yield* searchQueues(keys, (prefix) => this.#add(known, prefix));
       if (known.search === 'running') known.search = isComplete ? 'complete' : 'partial';
     }
@@ -78,12 +86,22 @@ export class QueueFinder {
     return countJobs(this.#keys(number, nowMs), prefix, Math.floor(nowMs()), countMax);
   }
 
+  *#sweep(known: Known, keys: KeyReader): Steps<void> {
+    const last = yield* keys.page(known.sweptTo, undefined, SWEEP_KEYS, (key) => {
+      const length = queuePrefixLength(key);
+      return length === 0 || this.#add(known, key.subarray(0, length));
+    });
+    if (known.search !== 'partial') return;
+    if (last === undefined) known.search = 'complete';
+    else known.sweptTo = keyAfter(last);
+  }
+
   #keys(number: number, nowMs: () => number): KeyReader {
     return new KeyReader(this.#view, this.#shards.get(number) as Shard, nowMs);
   }
 
   #of(number: number): Known {
-    const known = this.#known.get(number) ?? { prefixes: new Map(), search: 'needed' };
+    const known = this.#known.get(number) ?? { prefixes: new Map(), search: 'needed', sweptTo: EMPTY_BYTES };
     this.#known.set(number, known);
     return known;
   }

@@ -38,6 +38,11 @@ export const queueTotals: MetricArea = area('Work queues', [
     ({ ledQueues }) => Number(ledQueues.isTruncated || ledQueues.partlySearchedShards > 0),
   ],
   [
+    'queues_truncated',
+    '1 if a group that this store leads has more queues than it counts.',
+    ({ ledQueues }) => Number(ledQueues.isTruncated),
+  ],
+  [
     'queues_oldest_due_seconds',
     'How long the oldest due job of these queues has been due; 0 if there is none. Absent on a standby, which runs no jobs.',
     ({ ledQueues: { queues }, stats }) =>

@@ -155,11 +155,11 @@ export function queueListNotes({
     );
   if (partlySearchedShards > 0)
     notes.push(
-      `Only a part of the keys in ${plural(partlySearchedShards, 'shard')} was searched, so a queue in a nested namespace may be missing until its next write.`,
+      `Only a part of the keys in ${plural(partlySearchedShards, 'shard')} was searched, so a queue in a nested namespace may be missing until its next write, or until further requests have searched the rest.`,
     );
   if (isTruncated)
     notes.push(
-      `Further queues are missing, because a list has at most ${LISTED_QUEUES_MAX}, and a group counts at most ${formatCount(GROUP_QUEUES_MAX)} queues. Beyond the limit of a group, even a stalled queue is in no list or alert, and the metric flotilla_queues_incomplete is 1.`,
+      `Further queues are missing, because a list has at most ${LISTED_QUEUES_MAX}, and a group counts at most ${formatCount(GROUP_QUEUES_MAX)} queues. Beyond the limit of a group, the alert FlotillaTooManyQueues fires.`,
     );
   if (queues.some(({ prefix }) => prefix === undefined))
     notes.push('A name is hidden unless you may read a key of its queue.');
