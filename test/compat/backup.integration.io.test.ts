@@ -103,6 +103,7 @@ describe.each(testedReleases(UNFINISHED_SINCE))('the signed backups of %s', (rel
           prefix,
           '--overwrite',
           '--delete-extra',
+          '--reset-request-ids',
           '--endpoints',
           address,
         ]);

@@ -212,6 +212,33 @@ test('does not restore the former timer of a job that was replaced', async () =>
   expect([await payments().stats(), (await keysOf()).length]).toMatchObject([{ due: 1, delayed: 1 }, 6]);
 });
 
+test.each([
+  ['restore', false],
+  ['restore --overwrite', true],
+  ['restore --delete-extra', true],
+  ['load --if-absent', false],
+  ['load', true],
+])('%s leaves each job in one state; that of the copy: %s', async (command, resets) => {
+  const fail = async (id: string): Promise<void> => {
+    await payments().add(1, { id, attempts: 1, ifExists: 'replace' });
+    await using _worker = payments().work(() => Promise.reject(new Error('declined')), { onError: () => {} });
+    await until('the failure', () => db.get(`${PAY}failed/${id}`));
+  };
+  const postpone = (id: string, delay: number) => payments().add(1, { id, delay, ifExists: 'replace' });
+  await fail('retried');
+  for (const id of ['fails', 'replaced']) await postpone(id, 3_600_000);
+  const copied = await keysOf();
+  const dest = temporaryDirectory();
+  await run(`backup create ${dest}`);
+  await fail('fails');
+  for (const id of ['retried', 'replaced']) await postpone(id, 7_200_000);
+  const current = await keysOf();
+  const { out } = await run(`dump shop/ --from-backup ${dest}`);
+  const line = command.replace('restore', `restore ${dest} --prefix shop/`).replace('load', 'load -');
+  expect(await run(`${line} --queues`, out)).toMatchObject({ code: 0 });
+  expect(await keysOf()).toEqual(resets ? copied : current);
+});
+
 test('continues an interrupted restore if no worker has run', async () => {
   const line = `${await lose()} ${PAY} --overwrite --delete-extra`;
   await interrupt(line);

@@ -150,10 +150,15 @@ describe('restore --prefix', () => {
     await db.putMany(['p/changed', 'p/extra', 'p/gone'].map((key) => [key, 'new'] as const));
     const seen = await Array.fromAsync(db.scan({ withTtl: true }));
     const raced = ['p/changed', 'p/extra', 'p/lost', 'p/timed'].map((key) => [key, 'raced'] as const);
-    vi.spyOn(Db.prototype, 'scan').mockImplementationOnce(async function* () {
-      await Promise.all([db.putMany(raced), db.delete('p/gone')]);
-      yield* seen;
-    } as Db['scan']);
+    const { scan } = Db.prototype;
+    // The first two scans check and restore the receipts.
+    vi.spyOn(Db.prototype, 'scan')
+      .mockImplementationOnce(scan)
+      .mockImplementationOnce(scan)
+      .mockImplementationOnce(async function* () {
+        await Promise.all([db.putMany(raced), db.delete('p/gone')]);
+        yield* seen;
+      } as Db['scan']);
     const { code, out, err } = await run(`restore ${dest} --prefix p/ --overwrite --delete-extra`);
     expect([code, err]).toEqual([1, expect.stringContaining('skipped 4 keys that other clients changed')]);
     expect(out.match(/(?<=^conflict: ).*/gm)?.sort()).toEqual(raced.map(([key]) => key));
@@ -362,4 +367,51 @@ test('a long Keyv key is restored only under a prefix that is not shorter', asyn
     await events(`${line} ${prefix}`);
     expect(await new KeyvFlotilla(db.namespace(prefix)).get(key)).toBe('value');
   }
+});
+
+describe('request IDs', () => {
+  afterEach(() => db.deleteRange({ prefix: 'flotilla/request/' }));
+
+  async function pay(name: string, requestId: string): Promise<boolean> {
+    const writes = [{ type: 'increment', key: 'total' }] as const;
+    return !(await db.namespace(name).atomic({ writes }, { applyOnce: true, requestId })).repeated;
+  }
+
+  test('are restored and exported with their prefix', async () => {
+    for (const name of ['a/', 'other/']) await pay(name, '1');
+    const dest = await backUp({});
+    const dumped = await events(`dump a/ --from-backup ${dest}`);
+    expect(dumped.map(({ key }) => key)).toEqual(['flotilla/request/a/1', 'a/total']);
+    await events(`restore ${dest} --prefix a/ --to-prefix q/`);
+    expect(await db.settle('q/1')).toBe('applied');
+    for (const prefix of ['', 'flotilla/request/']) await db.deleteRange({ prefix });
+    await events(`restore ${dest} --prefix "" --all`);
+    expect([await pay('a/', '1'), await pay('other/', '1')]).toEqual([false, false]);
+  });
+
+  test.each([
+    ['--reset-request-ids', true, '2'],
+    ['--keep-request-ids', false, '1'],
+  ])('of later requests need a choice such as %s', async (flag, isApplied, total) => {
+    await pay('p/', '1');
+    const plain = `restore ${await backUp({})} --prefix p/`;
+    const line = `${plain} --overwrite --delete-extra`;
+    await db.settle('p/cancelled');
+    await pay('other/', '2');
+    await events(line);
+    await pay('p/', '2');
+    await events(plain);
+    for (const refused of [line, `${line} --plan`, `${plain} --overwrite`])
+      expect(await run(refused)).toMatchObject({ code: 1, err: expect.stringContaining('has 1 request ID') });
+    expect(await run(`${plain} --overwrite --reset-request-ids`)).toMatchObject({ code: 1 });
+    expect(await contents('p/')).toEqual({ 'p/total': '2' });
+    await events(`${line} ${flag}`);
+    expect([await pay('p/', '1'), await pay('p/', '2'), await pay('other/', '2')]).toEqual([
+      false,
+      isApplied,
+      false,
+    ]);
+    expect(await contents('p/')).toEqual({ 'p/total': total });
+    await expect(pay('p/', 'cancelled')).rejects.toMatchObject({ code: 'FLOTILLA_REQUEST_CANCELLED' });
+  });
 });

@@ -43,7 +43,7 @@ test('the counts add up to the keys that each point restores, also while committ
     counted += writes - deletes;
     const source = await openRestorePoint(rig.store, id, { temporaryFile });
     let restored = 0;
-    await readBackupPrefix(source, EMPTY_BYTES, async ({ length }) => {
+    await readBackupPrefix(source, [EMPTY_BYTES], async ({ length }) => {
       restored += length;
     });
     expect(counted).toBe(restored);

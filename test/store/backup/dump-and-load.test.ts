@@ -1,3 +1,4 @@
+import type { Db } from '@flotilla/client';
 import { afterEach, expect, test, vi } from 'vitest';
 import { connector } from '../../../packages/cli/src/framework/connect.ts';
 import { inputOf, runInProcess } from '../../../packages/cli/src/testing/run-in-process.ts';
@@ -96,11 +97,39 @@ test('a dump that lacks records is refused', () =>
     expect(await select(2, 0, 1)).toMatchObject({ code: 0 });
   }));
 
-test('the dump of a prefix warns if it omits request IDs', () =>
+async function pay(db: Db, requestId: string): Promise<void> {
+  const writes = [{ type: 'increment', key: 'total' }] as const;
+  await db.atomic({ writes }, { applyOnce: true, requestId });
+}
+
+test('the dump of a prefix has its request IDs, which a load renames with the keys', () =>
   start().drive(async (cluster) => {
     const db = await cluster.connect();
-    await db.atomic({ writes: [{ type: 'increment', key: 'k/1' }] }, { applyOnce: true, requestId: 'k/pay' });
-    cluster.run(200);
-    expect((await run(cluster, ['dump', 'k/'])).err).toContain('omits the request IDs');
-    for (const prefix of ['', 'k/1']) expect((await run(cluster, ['dump', prefix])).err).toBe('');
+    for (const name of ['k/', 'other/']) await pay(db.namespace(name), '1');
+    const { out } = await run(cluster, ['dump', 'k/']);
+    expect(out.match(/(?<="key":")[^"]+/g)).toEqual(['flotilla/request/k/1', 'k/total']);
+    expect(await run(cluster, ['load', '-', '--prefix', 'new/'], out)).toMatchObject({ code: 0 });
+    const copy = db.namespace('new/k/');
+    expect([await copy.settle('1'), (await copy.get('total'))?.text()]).toEqual(['applied', '1']);
+  }));
+
+test('a load does not undo later requests unless it is told to', () =>
+  start().drive(async (cluster) => {
+    const db = (await cluster.connect()).namespace('k/');
+    await pay(db, '1');
+    const { out } = await run(cluster, ['dump', 'k/']);
+    await pay(db, '2');
+    const load = async (...flags: string[]) => {
+      const { code, err } = await run(cluster, ['load', '-', ...flags], out);
+      return [
+        code,
+        /already has the request ID|another outcome/.exec(err)?.[0],
+        (await db.get('total'))?.text(),
+      ];
+    };
+    expect(await load()).toEqual([1, 'already has the request ID', '2']);
+    expect(await load('--if-absent')).toEqual([0, undefined, '2']);
+    expect(await load('--keep-request-ids')).toEqual([0, undefined, '1']);
+    await (await cluster.connect()).settle('new/k/1');
+    expect(await load('--if-absent', '--prefix', 'new/')).toEqual([1, 'another outcome', '1']);
   }));

@@ -178,7 +178,7 @@ test('points around a doubling have whole transactions, for a prefix and in a ne
   for (const { id } of await listRestorePoints(store, backupId)) {
     const from = await openById(store, id);
     const values: Record<string, string> = {};
-    await readBackupPrefix(from, utf8Encode('key-'), async (records) => {
+    await readBackupPrefix(from, [utf8Encode('key-')], async (records) => {
       for (const { key, value } of records) values[utf8Decode(key)] = utf8Decode(value);
     });
     expect(Object.values(values).reduce((sum, value) => sum + Number(value), 0)).toBe(0);

@@ -41,7 +41,7 @@ function stateWithCountersOf(found: Values): Values {
 
 async function valuesOf(source: RestoreSource, prefix = ''): Promise<Values> {
   const values: Values = {};
-  await readBackupPrefix(source, utf8Encode(prefix), async (records) => {
+  await readBackupPrefix(source, [utf8Encode(prefix)], async (records) => {
     for (const { key, value } of records) values[utf8Decode(key)] = utf8Decode(value);
   });
   return values;

@@ -513,7 +513,7 @@ it('reads a prefix as a restore of the whole cluster would leave it', () =>
       ],
     });
     const read: unknown[] = [];
-    await readBackupPrefix(from, utf8Encode('k'), async (records) => {
+    await readBackupPrefix(from, [utf8Encode('k')], async (records) => {
       read.push(
         ...records.map(({ key, value, expiresAt }) => [utf8Decode(key), utf8Decode(value), expiresAt]),
       );

@@ -1,6 +1,6 @@
-import { binaryText } from '@flotilla/base';
+import { binaryText, concatBytes, utf8Encode } from '@flotilla/base';
 import { queuePrefixLength } from '@flotilla/wire/internal/work-queues';
-import { encode, POINTERS, RUNNING, timerKey } from './layout.ts';
+import { encode, FAILURES, POINTERS, RUNNING, timerKey } from './layout.ts';
 
 /** What the commands that copy records know about the keys of queues (docs/internals/backups.md#work-queues). */
 
@@ -20,6 +20,34 @@ export function queuePrefixOf(key: Uint8Array): Uint8Array | undefined {
 /** Whether a prefix that contains a queue's records selects only that queue. It does once it has the closing brace. */
 export function namesQueue(prefix: Uint8Array, queue: Uint8Array): boolean {
   return prefix.length >= queue.length - 1;
+}
+
+/** A record of the state of a job, with the keys of the others. */
+export interface JobKey {
+  readonly kind: 'timer' | 'pointer' | 'failure';
+  readonly queue: Uint8Array;
+  readonly id: Uint8Array;
+  readonly pointer: Uint8Array;
+  readonly failure: Uint8Array;
+}
+
+function keyIn(queue: Uint8Array, start: string, id: Uint8Array): Uint8Array {
+  return concatBytes(queue, utf8Encode(start), id);
+}
+
+/** Returns undefined for the queue's other records. */
+export function jobKeyOf(queue: Uint8Array, key: Uint8Array): JobKey | undefined {
+  const start = /^(?:w|failed|t\/\d{15})\//.exec(binaryText(key.subarray(queue.length)))?.[0];
+  if (start === undefined) return undefined;
+  const id = key.subarray(queue.length + start.length);
+  const kind = start === POINTERS ? 'pointer' : start === FAILURES ? 'failure' : 'timer';
+  return { kind, queue, id, pointer: keyIn(queue, POINTERS, id), failure: keyIn(queue, FAILURES, id) };
+}
+
+/** Returns the key of the timer that the value of a pointer names, if it names one. */
+export function timerOfPointer({ queue, id }: JobKey, value: Uint8Array): Uint8Array | undefined {
+  const at = /"at"\s*:\s*(\d+)\s*[,}]/.exec(binaryText(value))?.[1];
+  return at === undefined ? undefined : keyIn(queue, timerKey(Number(at)), id);
 }
 
 export const MARKER_ID = 'flotilla-unfinished-restore';

@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto';
 import { concatBytes, FlotillaError, quote, utf8Encode } from '@flotilla/base';
-import { CheckKind, limits, Op } from '@flotilla/wire';
+import { CANCELLED_RECEIPT, CheckKind, limits, Op } from '@flotilla/wire';
 import { RECEIPT_PREFIX } from '@flotilla/wire/internal/placed-ranges';
 import type { Scope } from '../calls/scope.ts';
 import { get, write } from '../calls/single-key.ts';
@@ -23,7 +23,6 @@ import type { SettleOptions } from './types.ts';
 
 // Clients of all versions share the keys and values of receipts, so neither may change.
 const APPLIED = 'applied';
-const CANCELLED = 'cancelled';
 
 /** A receipt with a TTL outlasts an open transaction, the longest call, and then the session in which a delayed copy of its commit could execute. */
 const TTL_MS_MIN = 3_600_000;
@@ -121,7 +120,7 @@ export class Receipt {
       if (found === undefined) throw error;
       if (found === this.#text) return undefined;
       const details = { requestId: this.#id };
-      if (found === CANCELLED)
+      if (found === CANCELLED_RECEIPT)
         throw new RequestCancelledError(
           `the request ID ${quote(this.#id)} was settled as not applied: send the request with a new ID`,
           { details },
@@ -137,9 +136,9 @@ export class Receipt {
     const limit = this.#limit();
     for (;;) {
       const found = await this.#read(limit);
-      if (found !== undefined) return found === CANCELLED ? 'not-applied' : 'applied';
+      if (found !== undefined) return found === CANCELLED_RECEIPT ? 'not-applied' : 'applied';
       try {
-        await write(this.#root, Op.put, this.#key, CANCELLED, {
+        await write(this.#root, Op.put, this.#key, CANCELLED_RECEIPT, {
           ...limit.next(),
           ifAbsent: true,
           ...(this.#ttl > 0 && { ttl: this.#ttl }),

@@ -11,3 +11,6 @@ const LOCK_KEY = /flotilla\/(?:lock|election)\//;
 export function isLockKey(key: Uint8Array, expires: boolean): boolean {
   return startsWithBytes(key, RECEIPT_PREFIX) || (expires && LOCK_KEY.test(binaryText(key)));
 }
+
+/** The value of the receipt of a request that can no longer be applied. Clients of all versions share it. */
+export const CANCELLED_RECEIPT = 'cancelled';

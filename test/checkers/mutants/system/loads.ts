@@ -97,6 +97,20 @@ const rows: readonly Row[] = [
     dumps,
     command('plan: plan !== undefined', 'plan: false'),
   ],
+  [
+    'dump-omits-receipts',
+    'the dump of a prefix has the receipts of its request IDs',
+    ['has its request IDs'],
+    dumps,
+    changeOf('cli/data/transfer/receipts.ts')('[receipts, prefix]', '[prefix]'),
+  ],
+  [
+    'load-undoes-requests',
+    'a load overwrites no keys in a cluster that has its request IDs',
+    ['does not undo later requests'],
+    dumps,
+    changeOf('cli/data/transfer/receipts.ts')('if (!ifAbsent)', 'if (ifAbsent === null)'),
+  ],
 ];
 
 export const loads: readonly Sabotage[] = sabotagesOf(rows);

@@ -1,8 +1,7 @@
-import { startsWithBytes } from '@flotilla/base';
-import { RECEIPT_PREFIX } from '@flotilla/wire/internal/placed-ranges';
 import { CommandFailure } from '../../framework/failure.ts';
 import { isMarkerRecord, QUEUE_CHOICE, skipReason } from './copy-rules.ts';
 import { shown } from './fields.ts';
+import { isReceipt } from './receipts.ts';
 import type { LoadRecord } from './record.ts';
 import { type Entries, mapRecords } from './source.ts';
 
@@ -18,7 +17,7 @@ export function withClientRecords(entries: Entries, queues: 'copy' | 'skip' | 'r
   return mapRecords(entries, (record): LoadRecord => {
     const { key, ttl, expiresAt } = record;
     // Without its receipt, a request would apply again to the copied keys. A receipt in the cluster has decided its request.
-    if (startsWithBytes(key, RECEIPT_PREFIX)) return { ...record, ifAbsent: true };
+    if (isReceipt(key)) return { ...record, ifAbsent: true };
     const skipped =
       skipReason(key, (ttl ?? expiresAt) !== undefined, includes) ??
       (queues === 'copy' && isMarkerRecord(key) ? 'locks' : undefined);

@@ -1,9 +1,7 @@
 import { formatBytes, plural } from '@flotilla/base';
 import type { Db, WriteOptions } from '@flotilla/client';
-import { CommandFailure, ExitCode } from '../../framework/failure.ts';
-import type { LoadSummary, LoadTarget } from './load.ts';
-
-const EXISTS = new CommandFailure('the key exists', ExitCode.refused, 'FLOTILLA_CONFLICT');
+import { CommandFailure } from '../../framework/failure.ts';
+import { KEY_EXISTS, type LoadSummary, type LoadTarget } from './load.ts';
 
 /** The target of `load --plan`. It reads each key instead of writing it. */
 export class LoadPlan implements LoadTarget {
@@ -17,7 +15,7 @@ export class LoadPlan implements LoadTarget {
 
   async put(key: Uint8Array, _value: Uint8Array, conditions?: WriteOptions): Promise<void> {
     if (!(await this.#database.exists(key))) return;
-    if (conditions?.ifAbsent === true) throw EXISTS;
+    if (conditions?.ifAbsent === true) throw KEY_EXISTS;
     this.overwritten++;
   }
 

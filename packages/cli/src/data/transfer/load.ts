@@ -2,6 +2,7 @@ import { binaryText, plural } from '@flotilla/base';
 import type { WriteOptions } from '@flotilla/client';
 import { CommandFailure, ExitCode, type Failure, failureOf } from '../../framework/failure.ts';
 import type { SourceCluster } from './dump-marks.ts';
+import { RequestDecided } from './receipts.ts';
 import type { LoadRecord } from './record.ts';
 import { type Entries, type Entry, MALFORMED_INPUT, malformedInput } from './source.ts';
 import { WorkersFound } from './workers-found.ts';
@@ -14,6 +15,13 @@ import { WorkersFound } from './workers-found.ts';
 const RETRY_IS_SAFE = 'loading a record twice is safe';
 
 const STOPPED = new CommandFailure('the load was stopped by a signal', ExitCode.refused, 'FLOTILLA_ABORTED');
+
+/** With this, a target skips a record that has `ifAbsent`. */
+export const KEY_EXISTS: CommandFailure = new CommandFailure(
+  'the key exists',
+  ExitCode.refused,
+  'FLOTILLA_CONFLICT',
+);
 
 export interface LoadTarget {
   put(key: Uint8Array, value: Uint8Array, conditions?: WriteOptions): Promise<unknown>;
@@ -139,7 +147,7 @@ export async function loadEntries(
       }
     } catch (error) {
       const failure = failureOf(error);
-      if (error instanceof WorkersFound) {
+      if (error instanceof WorkersFound || error instanceof RequestDecided) {
         endAt(line);
         interrupt(error);
       } else if (ifAbsent && failure.report.code === 'FLOTILLA_CONFLICT') counts.existing += 1;
@@ -211,7 +219,7 @@ export function loadFailure(name: string, summary: LoadSummary): CommandFailure 
     resumeLine === undefined || resumeLine === 1
       ? ''
       : `The lines before line ${resumeLine} have been processed. `;
-  // Beside workers, loading a record twice is not safe.
+  // Beside workers or later requests, loading a record twice is not safe.
   if (interruption?.report.code === 'FLOTILLA_CONFLICT') {
     const { exitCode, report } = interruption;
     return new CommandFailure(report.message, exitCode, report.code, report);

@@ -1,4 +1,6 @@
+import { startsWithBytes } from '@flotilla/base';
 import { IncompleteValues } from '../../data/transfer/large-values.ts';
+import { withItsReceipts } from '../../data/transfer/receipts.ts';
 import type { Output } from '../../framework/output.ts';
 import { sourceClusterOf } from '../restore/continue-versions.ts';
 import { readSource } from '../source/read-source.ts';
@@ -13,17 +15,27 @@ export async function dumpFromBackup(
   options: SourceSelection,
   output: Output,
 ): Promise<void> {
-  using sorter = new RecordSorter();
-  const source = await readSource(output, dest, options, { prefix, take: (records) => sorter.add(records) });
+  using receipts = new RecordSorter();
+  using keys = new RecordSorter();
+  const source = await readSource(output, dest, options, {
+    prefixes: withItsReceipts(prefix),
+    take: async (records) => {
+      const { inside = [], outside = [] } = Object.groupBy(records, ({ key }) =>
+        startsWithBytes(key, prefix) ? 'inside' : 'outside',
+      );
+      await Promise.all([keys.add(inside), receipts.add(outside)]);
+    },
+  });
   const incomplete = new IncompleteValues();
   await printDump(output, prefix, async (print, setSource) => {
     setSource(sourceClusterOf(source));
-    for await (const batch of sorter.sorted())
-      for (const record of batch) {
-        if (output.closed) return;
-        incomplete.add(record.key, record.value, record.expiresAt);
-        await print(record);
-      }
+    for (const sorter of [receipts, keys])
+      for await (const batch of sorter.sorted())
+        for (const record of batch) {
+          if (output.closed) return;
+          incomplete.add(record.key, record.value, record.expiresAt);
+          await print(record);
+        }
   });
   if (!output.closed) incomplete.checkDump();
 }

@@ -1,7 +1,6 @@
-import { concatBytes, FlotillaError, startsWithBytes } from '@flotilla/base';
 import type { Db, KeyRecord, ReadOptions, SavedRecord } from '@flotilla/client';
-import { RECEIPT_PREFIX } from '@flotilla/wire/internal/placed-ranges';
 import { IncompleteValues } from '../../data/transfer/large-values.ts';
+import { withItsReceipts } from '../../data/transfer/receipts.ts';
 import type { Context } from '../../framework/command-spec.ts';
 import { CommandFailure, ExitCode } from '../../framework/failure.ts';
 import { untilSignal } from '../../framework/signals/until-signal.ts';
@@ -41,33 +40,23 @@ async function withExpiry(
   return { key, value: record.value, expiresAt: expiry.at ?? endOf(expiry.ttl, Date.now()) };
 }
 
-function recordsOf(
+async function* recordsOf(
   database: Db,
-  prefix: Uint8Array,
+  prefixes: readonly Uint8Array[],
   read: ReadOptions,
   signal: AbortSignal,
   onRevision: (revision: number) => void,
 ): AsyncIterable<SavedRecord[]> {
-  if (read.read === 'linearizable') return snapshotRecords(database, prefix, signal, onRevision);
+  if (read.read === 'linearizable') return yield* snapshotRecords(database, prefixes, signal, onRevision);
   // Only a snapshot reports the revisions, so the load must rely on its clock.
   onRevision(0);
-  const scan = database.scan({ prefix, withTtl: true, ...read, signal });
-  return savedRecords(scan, (record) => withExpiry(database, record, { ...read, signal }));
-}
-
-/** Whether a prefix has request IDs, whose receipts lie outside it. A failure to find out does not fail the dump. */
-async function omitsReceipts(database: Db, prefix: Uint8Array, signal: AbortSignal): Promise<boolean> {
-  if (startsWithBytes(RECEIPT_PREFIX, prefix)) return false;
-  try {
-    const receipts = concatBytes(RECEIPT_PREFIX, prefix);
-    return (await database.count({ prefix: receipts, limit: 1, read: 'stale', signal })) > 0;
-  } catch (error) {
-    if (error instanceof FlotillaError) return false;
-    throw error;
+  for (const prefix of prefixes) {
+    const scan = database.scan({ prefix, withTtl: true, ...read, signal });
+    yield* savedRecords(scan, (record) => withExpiry(database, record, { ...read, signal }));
   }
 }
 
-/** Prints the records of a prefix in key order. They are of one instant, unless `--read` is weaker than linearizable. */
+/** Prints the receipts and the records of a prefix, each in key order. They are of one instant, unless `--read` is weaker than linearizable. */
 export async function dumpFromCluster(prefix: Uint8Array, context: Context): Promise<void> {
   const { output, globals } = context;
   const incomplete = new IncompleteValues();
@@ -76,7 +65,13 @@ export async function dumpFromCluster(prefix: Uint8Array, context: Context): Pro
     const onRevision = (revision: number): void => setSource({ id: database.clusterId, revision });
     await untilSignal(async (signal) => {
       try {
-        for await (const batch of recordsOf(database, prefix, globals.read, signal, onRevision))
+        for await (const batch of recordsOf(
+          database,
+          withItsReceipts(prefix),
+          globals.read,
+          signal,
+          onRevision,
+        ))
           for (const record of batch) {
             if (output.closed) return;
             incomplete.add(record.key, record.value, record.expiresAt);
@@ -86,10 +81,6 @@ export async function dumpFromCluster(prefix: Uint8Array, context: Context): Pro
         if (!signal.aborted) throw error;
         throw new CommandFailure('stopped by a signal', ExitCode.refused, 'FLOTILLA_ABORTED');
       }
-      if (await omitsReceipts(database, prefix, signal))
-        output.warn(
-          'the dump omits the request IDs of this prefix: to copy them, also dump flotilla/request/PREFIX',
-        );
     });
   });
   if (!output.closed) incomplete.checkDump();

@@ -1,6 +1,7 @@
 import { startsWithBytes } from '@flotilla/base';
 import { exportRecords, withColdValues, withOfflineDirectory } from '@flotilla/server/recovery';
 import { resolveDataPath } from '@flotilla/server/texts';
+import { withItsReceipts } from '../../data/transfer/receipts.ts';
 import { ExitCode, QuietExit } from '../../framework/failure.ts';
 import { warnOfOtherDirectories } from '../../framework/other-directories.ts';
 import type { Output } from '../../framework/output.ts';
@@ -21,11 +22,12 @@ export async function dumpFromDisk(
   };
   await withOfflineDirectory(resolveDataPath(directory), async ({ path, store, identity }) => {
     warnOfOtherDirectories(path, output);
+    const prefixes = withItsReceipts(prefix);
     const nowMs = Date.now();
     function* selected(onRevision: (revision: number) => void): ReturnType<typeof exportRecords> {
       for (const record of exportRecords(store, { note, damage }, { includeStale, onRevision })) {
         const isLive = record.expiresAt === 0 || record.expiresAt > nowMs;
-        if (isLive && startsWithBytes(record.key, prefix)) yield record;
+        if (isLive && prefixes.some((each) => startsWithBytes(record.key, each))) yield record;
       }
     }
     await printDump(output, prefix, async (print, setSource) => {

@@ -1,7 +1,8 @@
 import { binaryText } from '@flotilla/base';
 import type { Db, WriteOptions } from '@flotilla/client';
 import { queuePrefixOf } from '@flotilla/client/internal/queue-keys';
-import type { LoadTarget } from '../../data/transfer/load.ts';
+import { KEY_EXISTS, type LoadTarget } from '../../data/transfer/load.ts';
+import { hasOtherState } from '../restore/job-state.ts';
 import { QueueGuard } from '../restore/queue-guard.ts';
 
 /** Writes the records of queues under the guard of a restore. A pipe reveals its queues one by one, so each has a guard of its own. */
@@ -33,7 +34,10 @@ export class GuardedQueues implements LoadTarget {
     const { ttl, ifAbsent } = conditions ?? {};
     const write = { type: 'put', key, value, ...(ttl !== undefined && { ttl }) } as const;
     const begun = this.#guards.get(binaryText(queue)) ?? this.begin([queue]);
-    return begun.then((guard) => guard.write(write, ifAbsent ? 0 : undefined));
+    return begun.then(async (guard) => {
+      if (ifAbsent && (await hasOtherState(this.#database, queue, key))) throw KEY_EXISTS;
+      return guard.write(write, ifAbsent ? 0 : undefined);
+    });
   }
 
   /** Removes the markers of a complete load. */

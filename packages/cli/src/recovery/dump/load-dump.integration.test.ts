@@ -7,6 +7,7 @@ import { ConflictError, type Db, KeyRecord, type WriteOptions } from '@flotilla/
 import * as fc from 'fast-check';
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import { LINE_BYTES_MAX } from '../../data/transfer/line-reader.ts';
+import { isReceipt } from '../../data/transfer/receipts.ts';
 import { WorkersFound } from '../../data/transfer/workers-found.ts';
 import { connector } from '../../framework/connect.ts';
 import { runInProcess } from '../../testing/run-in-process.ts';
@@ -34,8 +35,8 @@ beforeEach(() => {
     put,
     atomic: ({ writes: [{ key, value }] }: { writes: [{ key: Uint8Array; value: Uint8Array }] }) =>
       put(key, value),
-    scan,
-    count: async () => 0,
+    scan: (options: { prefix: Uint8Array }) =>
+      isReceipt(options.prefix) ? Readable.from([]) : scan(options),
     get,
     expiry,
     close: async () => {},

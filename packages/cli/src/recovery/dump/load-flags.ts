@@ -72,6 +72,10 @@ export const loadFlags = {
     { conflicts: 'skipQueues' },
   ],
   skipQueues: ['--skip-queues', 'reset keys but not the work queues; completed jobs lose their effects'],
+  keepRequestIds: [
+    '--keep-request-ids',
+    'reset keys but not the request IDs; later requests lose their effects',
+  ],
   format: ['--format <name>', 'the format, or the program that wrote the file', { choices: FORMATS }],
   encoding: [
     '--encoding <name>',

@@ -7,6 +7,7 @@ import { withPrefix } from '../../data/transfer/key-prefix.ts';
 import { withImportLeases, withWholeValues } from '../../data/transfer/large-values.ts';
 import { type LoadSummary, type LoadTarget, loadEntries, loadFailure } from '../../data/transfer/load.ts';
 import { LoadPlan, planFailure } from '../../data/transfer/load-plan.ts';
+import { withReceiptChecks } from '../../data/transfer/receipts.ts';
 import { withoutRepeatedKeys } from '../../data/transfer/repeated-keys.ts';
 import type { Entries } from '../../data/transfer/source.ts';
 import { withWholeDumps } from '../../data/transfer/whole-dumps.ts';
@@ -168,7 +169,8 @@ export const loadCommand = defineCommand({
         prefix === undefined ? read : withPrefix(read, prefix),
         queueRule(options),
       );
-      const summary = await loadEntries(isChecked ? entries : withChecks(entries, options), target, {
+      const checked = options.keepRequestIds ? target : withReceiptChecks(target, database, options.ifAbsent);
+      const summary = await loadEntries(isChecked ? entries : withChecks(entries, options), checked, {
         continueOnError,
         ifAbsent: options.ifAbsent,
         signal,

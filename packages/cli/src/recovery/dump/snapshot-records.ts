@@ -24,27 +24,31 @@ function withAdvice(error: unknown, isOpen: boolean): unknown {
   return new CommandFailure(`${report.message}. ${advice}. ${WITHOUT_SNAPSHOT}`, exitCode, code, report);
 }
 
-/** Reads the records of a prefix as they were at one instant. */
+/** Reads the records of some prefixes as they were at one instant. */
 export async function* snapshotRecords(
   database: Db,
-  prefix: Uint8Array,
+  prefixes: readonly Uint8Array[],
   signal: AbortSignal,
   onRevision: (revision: number) => void,
 ): AsyncGenerator<SavedRecord[]> {
   const openedAt = Date.now();
   let isOpen = false;
   try {
-    await using snapshot = await database.snapshot({ prefix, signal });
+    await using snapshot = await database.snapshot({ prefixes, signal });
     isOpen = true;
     onRevision(snapshot.revision);
     // The command may be waiting for its output, and must not keep the stores' memory meanwhile.
     signal.addEventListener('abort', () => void snapshot.close());
     // A TTL in a snapshot counts from its instant, however late it is read.
-    yield* savedRecords(snapshot.scan({ withTtl: true, signal }), async ({ keyBytes: key, value, ttl }) => ({
-      key,
-      value,
-      expiresAt: (await snapshot.expiry(key))?.at ?? endOf(ttl, openedAt),
-    }));
+    for (const prefix of prefixes)
+      yield* savedRecords(
+        snapshot.scan({ prefix, withTtl: true, signal }),
+        async ({ keyBytes: key, value, ttl }) => ({
+          key,
+          value,
+          expiresAt: (await snapshot.expiry(key))?.at ?? endOf(ttl, openedAt),
+        }),
+      );
   } catch (error) {
     throw withAdvice(error, isOpen);
   }

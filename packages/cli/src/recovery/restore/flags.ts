@@ -34,6 +34,11 @@ export const prefixFlags = {
   deleteExtra: ['--delete-extra', 'also delete the keys that are not in the backup'],
   queues: ['--queues', 'also restore the work queues; jobs that were completed since then run again'],
   skipQueues: ['--skip-queues', 'reset keys but not the work queues; completed jobs lose their effects'],
+  resetRequestIds: ['--reset-request-ids', 'also reset the request IDs; later requests can be applied again'],
+  keepRequestIds: [
+    '--keep-request-ids',
+    'reset keys but not the request IDs; later requests lose their effects',
+  ],
   plan: ['--plan', 'dry run; show what would change'],
   all: ['--all', 'allow an empty prefix, which matches every key'],
   hex: ['--hex', 'the prefixes are hexadecimal'],

@@ -10,6 +10,7 @@ import {
 } from '@flotilla/client/internal/queue-keys';
 import { WorkersFound } from '../../data/transfer/workers-found.ts';
 import { printable } from '../../framework/text/bytes.ts';
+import { replacedBy } from './job-state.ts';
 import { WriteWindow } from './write-window.ts';
 
 /** Keeps the restore or load of a queue from running beside its workers, or after them (docs/internals/backups.md#work-queues). */
@@ -37,16 +38,6 @@ function markerTaken(command: Command, queue: Uint8Array, outcome: 'not-applied'
       `The jobs that the worker has completed would run again. To accept that, stop the workers, run ${remove}, and repeat the ${command}`,
     outcome,
   );
-}
-
-/** Whether the key is a timer of a job whose pointer in the cluster names another time. No worker would claim it. */
-export async function isFormerTimer(database: Db, queue: Uint8Array, key: Uint8Array): Promise<boolean> {
-  const match = /^t\/(\d{15})\//.exec(binaryText(key.subarray(queue.length)));
-  if (match === null) return false;
-  const id = key.subarray(queue.length + match[0].length);
-  const pointer = await database.get(concatBytes(queue, utf8Encode('w/'), id));
-  const at = pointer && /"at"\s*:\s*(\d+)\s*[,}]/.exec(binaryText(pointer.value))?.[1];
-  return at !== undefined && Number(at) !== Number(match[1]);
 }
 
 type Write =
@@ -108,7 +99,10 @@ export class QueueGuard {
     }
   }
 
-  /** Applies the write if no worker has claimed the marker, and the key has `version` if that is given. Returns undefined for a key of no marked queue. */
+  /**
+   * Applies the write if no worker has claimed the marker, and the key has `version` if that is given.
+   * The job's former state is deleted with it. Returns undefined for a key of no marked queue.
+   */
   write(write: Write, version: number | undefined): Promise<unknown> | undefined {
     const queue = queuePrefixOf(write.key);
     if (queue === undefined || !this.#queues.has(binaryText(queue))) return undefined;
@@ -117,7 +111,12 @@ export class QueueGuard {
       { key: timerKey, value: marker.timerValue },
       ...(version === undefined ? [] : [{ key: write.key, version }]),
     ];
-    return this.#database.atomic({ checks, writes: [write] }).catch(async (error: unknown) => {
+    const commit = async (): Promise<unknown> => {
+      const replaced = write.type === 'put' ? await replacedBy(this.#database, queue, write) : [];
+      const deletes = replaced.map((key) => ({ type: 'delete', key }) as const);
+      return this.#database.atomic({ checks, writes: [write, ...deletes] });
+    };
+    return commit().catch(async (error: unknown) => {
       const isTaken = error instanceof ConflictError && !(await this.#database.exists(timerKey));
       throw isTaken ? markerTaken(this.#command, queue, 'unknown') : error;
     });

@@ -1,12 +1,13 @@
-import { compareBytes, equalBytes } from '@flotilla/base';
+import { compareBytes, equalBytes, startsWithBytes } from '@flotilla/base';
 import { AbortedError, ConflictError, type Db, type KeyInfo, type SavedRecord } from '@flotilla/client';
 import { type ReservedKey, reservedKeyOf } from '@flotilla/client/internal/part-layout';
-import { queuePrefixOf } from '@flotilla/client/internal/queue-keys';
+import { jobKeyOf, queuePrefixOf } from '@flotilla/client/internal/queue-keys';
 import { isLockKey } from '@flotilla/wire';
 import { isMarkerRecord, skipReason } from '../../data/transfer/copy-rules.ts';
 import { leaseForImport } from '../../data/transfer/large-values.ts';
 import type { Batches } from '../source/record-sorter.ts';
-import { isFormerTimer, type QueueGuard } from './queue-guard.ts';
+import { hasOtherState } from './job-state.ts';
+import type { QueueGuard } from './queue-guard.ts';
 import { WriteWindow } from './write-window.ts';
 
 /** Compares sorted records with a scan of the cluster, and writes the differences, each on the condition of the version seen. */
@@ -30,6 +31,8 @@ export type KeyOutcome =
 export interface ReconcileOptions {
   /** All records have this prefix. */
   readonly prefix: Uint8Array;
+  /** The cluster's keys with this prefix are passed over. */
+  readonly except?: Uint8Array | undefined;
   readonly overwrite: boolean;
   readonly deleteExtra: boolean;
   /** Whether the queue with this prefix is restored. By default, none is. */
@@ -45,6 +48,17 @@ export interface ReconcileOptions {
 
 /** It has a value and a TTL only with `overwrite`. */
 type LiveRecord = KeyInfo & { readonly value?: Uint8Array };
+
+/** What is done with a record of the backup, and with one that only the cluster has. */
+export interface KeyRules {
+  restore(
+    database: Db,
+    saved: SavedRecord,
+    live: LiveRecord | undefined,
+    options: ReconcileOptions,
+  ): Promise<KeyOutcome>;
+  remove(database: Db, live: LiveRecord, options: ReconcileOptions): Promise<KeyOutcome>;
+}
 
 /** The expiries in a dump, and those that an earlier load has set, can be inexact. */
 const EXPIRY_TOLERANCE_MS = 1_000;
@@ -66,7 +80,7 @@ async function isSame(
   );
 }
 
-function put(
+export function put(
   database: Db,
   { key, value, expiresAt }: SavedRecord,
   version: number,
@@ -115,14 +129,16 @@ async function restoreKey(
   if (saved.expiresAt !== 0 && saved.expiresAt <= Date.now()) return 'expired';
   const reserved = reservedKeyOf(saved.key);
   if (reserved !== undefined) return restoreReserved(database, saved, reserved, options);
-  if (live !== undefined && !overwrite) return 'existing';
   const queue = queuePrefixOf(saved.key);
-  // The job exists with another timer, and keeps its pointer.
+  // `deleteExtra` deletes the current timer of a job, so it must reset the pointer too.
+  const isFreed =
+    options.deleteExtra && queue !== undefined && jobKeyOf(queue, saved.key)?.kind === 'pointer';
+  if (live !== undefined && !overwrite && !isFreed) return 'existing';
   if (
     queue !== undefined &&
     !overwrite &&
     !options.deleteExtra &&
-    (await isFormerTimer(database, queue, saved.key))
+    (await hasOtherState(database, queue, saved.key))
   )
     return 'existing';
   if (live !== undefined && (await isLiveLock(database, saved.key))) return 'locks';
@@ -152,8 +168,13 @@ async function removeKey(
 }
 
 /** When it settles, no write is in flight. A key is written only after the scan has passed it, so the scan sees no own write. */
-export async function reconcile(database: Db, records: Batches, options: ReconcileOptions): Promise<void> {
-  const { prefix, overwrite, signal, report } = options;
+export async function reconcile(
+  database: Db,
+  records: Batches,
+  options: ReconcileOptions,
+  rules: KeyRules = { restore: restoreKey, remove: removeKey },
+): Promise<void> {
+  const { prefix, except, overwrite, signal, report } = options;
   const scan: AsyncGenerator<LiveRecord, void> = overwrite
     ? database.scan({ prefix, signal, withTtl: true })
     : database.keys({ prefix, signal });
@@ -174,9 +195,10 @@ export async function reconcile(database: Db, records: Batches, options: Reconci
     window.add(reported, key.length + valueBytes);
   };
   const remove = async (extra: LiveRecord): Promise<void> => {
+    if (except !== undefined && startsWithBytes(extra.keyBytes, except)) return;
     // Only an adapter deletes parts. These may belong to a key that was written after the scan had passed it.
     if (reservedKeyOf(extra.keyBytes) === undefined)
-      await start(extra.keyBytes, extra.value?.length ?? 0, () => removeKey(database, extra, options));
+      await start(extra.keyBytes, extra.value?.length ?? 0, () => rules.remove(database, extra, options));
   };
   try {
     let live = await nextLive();
@@ -187,7 +209,7 @@ export async function reconcile(database: Db, records: Batches, options: Reconci
         const match = live !== undefined && equalBytes(live.keyBytes, saved.key) ? live : undefined;
         const bytes =
           saved.value.length + (match?.value?.length ?? 0) + (saved.expiresAt === 0 ? 0 : EXPIRY_BYTES);
-        await start(saved.key, bytes, () => restoreKey(database, saved, match, options));
+        await start(saved.key, bytes, () => rules.restore(database, saved, match, options));
         if (match !== undefined) live = await nextLive();
       }
     }

@@ -1,4 +1,4 @@
-import { binaryText, compareBytes, concatBytes, equalBytes, plural, startsWithBytes } from '@flotilla/base';
+import { binaryText, compareBytes, equalBytes, plural, startsWithBytes } from '@flotilla/base';
 import type { SavedRecord } from '@flotilla/client';
 import { checkPrefixPlacement } from '@flotilla/client/internal/backups';
 import { isHashedKeyvKey } from '@flotilla/client/internal/part-layout';
@@ -7,6 +7,7 @@ import { limits } from '@flotilla/wire';
 import { QUEUE_CHOICE } from '../../data/transfer/copy-rules.ts';
 import { SOURCE_FIELD } from '../../data/transfer/dump-marks.ts';
 import { checkPartsWithin } from '../../data/transfer/large-values.ts';
+import { movedKey, receiptsOf, withItsReceipts } from '../../data/transfer/receipts.ts';
 import { WorkersFound } from '../../data/transfer/workers-found.ts';
 import type { Context } from '../../framework/command-spec.ts';
 import { CommandFailure, ExitCode, failureOf } from '../../framework/failure.ts';
@@ -17,6 +18,7 @@ import { RecordSorter } from '../source/record-sorter.ts';
 import { continueVersions, sourceClusterOf } from './continue-versions.ts';
 import type { PrefixOptions } from './flags.ts';
 import { historyAdvice } from './history-advice.ts';
+import { PrefixReceipts } from './prefix-receipts.ts';
 import { PrefixReport } from './prefix-report.ts';
 import { QueueGuard } from './queue-guard.ts';
 import { reconcile } from './reconcile.ts';
@@ -41,6 +43,14 @@ function requestOf(options: PrefixOptions): Request {
     throw new CommandFailure('a prefix is empty, and matches every key: add --all if that is intended');
   if (options.queues && options.skipQueues)
     throw new CommandFailure('--queues and --skip-queues exclude each other: give one of them');
+  if (options.resetRequestIds && options.keepRequestIds)
+    throw new CommandFailure(
+      '--reset-request-ids and --keep-request-ids exclude each other: give one of them',
+    );
+  if (options.resetRequestIds && !(overwrite && deleteExtra))
+    throw new CommandFailure(
+      '--reset-request-ids needs --overwrite and --delete-extra, because a request would otherwise repeat the writes that remain',
+    );
   if (deleteExtra && from.length > to.length && startsWithBytes(from, to)) {
     throw new CommandFailure(
       '--delete-extra would delete the keys of --prefix, because they also start with --to-prefix: omit it, or choose another --to-prefix',
@@ -49,13 +59,13 @@ function requestOf(options: PrefixOptions): Request {
   return { from, to, overwrite, deleteExtra, plan, hex };
 }
 
-function renamed(record: SavedRecord, { from, to, hex }: Request): SavedRecord {
-  if (to.length < from.length && isHashedKeyvKey(record.key)) {
+function renamed(record: SavedRecord, { from, to, hex }: Request, isId: boolean): SavedRecord {
+  if (!isId && to.length < from.length && isHashedKeyvKey(record.key)) {
     throw new CommandFailure(
       `nothing was written, because the Keyv adapter may not find its long keys under a shorter prefix: choose a --to-prefix of ${from.length} bytes, and give the adapter that namespace`,
     );
   }
-  const key = concatBytes(to, record.key.subarray(from.length));
+  const key = movedKey(record.key, from.length, to, isId);
   if (key.length > 0 && key.length <= limits.keyBytes) return { ...record, key };
   throw new CommandFailure(
     `nothing was written, because the key "${printable(record.key, hex)}" would have ${key.length} bytes, and a key has 1 to ${limits.keyBytes}: choose another --to-prefix`,
@@ -112,17 +122,24 @@ export async function restorePrefix(
       if (mayChange) guard.add(queue);
     } else if (needsChoice) undecided.set(binaryText(queue), queue);
   };
-  const take = (records: readonly SavedRecord[]): Promise<void> => {
-    for (const { key, value } of records) checkPartsWithin(from, key, value, hex);
-    const targets = equalBytes(from, to) ? records : records.map((record) => renamed(record, request));
+  const savedIds = receiptsOf(from);
+  using receipts = new PrefixReceipts(database, receiptsOf(to));
+  const moved = (records: SavedRecord[], isId: boolean): SavedRecord[] =>
+    equalBytes(from, to) ? records : records.map((record) => renamed(record, request, isId));
+  const take = async (records: readonly SavedRecord[]): Promise<void> => {
+    const { ids = [], keys = [] } = Object.groupBy(records, ({ key }) =>
+      savedIds !== undefined && startsWithBytes(key, savedIds) ? 'ids' : 'keys',
+    );
+    for (const { key, value } of keys) checkPartsWithin(from, key, value, hex);
+    const targets = moved(keys, false);
     for (const { key } of targets) noteQueueOf(key, true);
-    return sorter.add(targets);
+    await Promise.all([receipts.add(moved(ids, true)), sorter.add(targets)]);
   };
   await untilSignal(async (signal) => {
     // Finds a missing permission before the backup is read, which can take long.
     await database.count({ prefix: to, limit: 1, signal });
     const source = await readSource(output, dest, options, {
-      prefix: from,
+      prefixes: withItsReceipts(from),
       take,
       signal,
       liveId: database.clusterId,
@@ -143,22 +160,27 @@ export async function restorePrefix(
       for await (const { keyBytes } of database.keys({ prefix: to, signal }))
         noteQueueOf(keyBytes, request.deleteExtra);
     if (undecided.size > 0) throw choiceNeeded([...undecided.values()], hex);
+    if (!options.resetRequestIds && !options.keepRequestIds)
+      await receipts.check(request.overwrite || request.deleteExtra, signal);
     // A relative time, or the latest backup, would select a later state in the next run.
     const again = `run the command again with --id ${backupId}${options.at === undefined ? '' : ' in place of --at'}`;
-    const report = new PrefixReport(output, request, sorter.count);
+    const report = new PrefixReport(output, request, sorter.count + receipts.count);
     if (from.length + to.length === 0)
       await continueVersions(database, sourceClusterOf(source), WITHOUT_VERSIONS, { plan, signal });
     if (!plan) await guard.begin(signal);
     for (const queue of guard.queues) await report.addQueue(queue);
     let isComplete = false;
+    const add: PrefixReport['add'] = (outcome, key) => report.add(outcome, key);
     try {
+      await receipts.restore(options.resetRequestIds, { plan, signal, report: add });
       await reconcile(database, sorter.sorted(), {
         ...request,
         prefix: to,
+        except: receiptsOf(to),
         includes,
         guard,
         signal,
-        report: (outcome, key) => report.add(outcome, key),
+        report: add,
       });
       if (!plan && report.counts.conflicts === 0) await guard.end();
       isComplete = report.counts.conflicts === 0;

@@ -6,24 +6,24 @@ import { openSource } from './open-source.ts';
 import type { SourceSelection } from './source-flags.ts';
 
 interface Selection extends Omit<SourceOptions, 'verifyKey'> {
-  readonly prefix: Uint8Array;
+  readonly prefixes: readonly Uint8Array[];
   readonly take: (records: readonly SavedRecord[]) => Promise<void>;
   readonly signal?: AbortSignal;
   /** Can reject the backup before its records are read. */
   readonly check?: (source: RestoreSource) => Promise<void>;
 }
 
-/** Reads a prefix of the backup that `sourceFlags` select, in one pass. The records are verified once the promise resolves. */
+/** Reads prefixes of the backup that `sourceFlags` select, in one pass. The records are verified once the promise resolves. */
 export async function readSource(
   output: Output,
   dest: string,
   options: SourceSelection,
-  { prefix, take, signal, check, ...choice }: Selection,
+  { prefixes, take, signal, check, ...choice }: Selection,
 ): Promise<RestoreSource> {
   const source = await openSource(output, dest, options, signal, { ...choice, deferChecks: true });
   await check?.(source);
   const progress = new LoggedProgress(output, 'reading');
-  await readBackupPrefix(source, prefix, take, {
+  await readBackupPrefix(source, prefixes, take, {
     signal,
     onProgress: ({ records, totalRecords }) => progress.update(records, totalRecords, records),
   }).finally(() => progress.clear());

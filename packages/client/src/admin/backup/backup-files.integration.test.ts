@@ -390,7 +390,7 @@ describe('signatures', () => {
 describe('the records of a prefix', () => {
   const read = async (store: BackupStore, id: string, prefix: string): Promise<string[]> => {
     const source = await openBackup(store, id, { deferChecks: true });
-    return (await Array.fromAsync(source.records(0, utf8Encode(prefix)))).flat().map(textOf);
+    return (await Array.fromAsync(source.records(0, [utf8Encode(prefix)]))).flat().map(textOf);
   };
 
   /** Gives shard 0 six blocks of one page each. */

@@ -54,23 +54,23 @@ class BaseCursor {
   }
 }
 
-/** Yields the shard's records, or those with a prefix, as of the first backup of the chain: in key order, with their values. */
+/** Yields the shard's records, or those with one of the prefixes, as of the first backup of the chain: in key order, with their values. */
 export async function* mergeRecords(
   store: BackupStore,
   [manifest, ...bases]: readonly ManifestContents[],
   shard: number,
-  prefix?: Uint8Array,
+  prefixes?: readonly Uint8Array[],
 ): AsyncGenerator<Batch> {
   if (manifest === undefined) return;
   const name = shardFileName(manifest.id, shard, 'records');
   const file = must(manifest.shards[shard], 'the backup has no such shard').records;
   const ancestor = ancestorByOrigins(manifest.origins, shard, (bases[0] ?? manifest).shards.length);
-  const base = new BaseCursor(mergeRecords(store, bases, ancestor, prefix));
+  const base = new BaseCursor(mergeRecords(store, bases, ancestor, prefixes));
   let batch: BackupRecord[] = [];
   let bytes = 0;
   let previous: Uint8Array | undefined;
   try {
-    for await (const page of readPageFile(store, name, file, prefix)) {
+    for await (const page of readPageFile(store, name, file, prefixes)) {
       for (const stored of page.records) {
         const { key } = stored;
         if (previous !== undefined && compareBytes(previous, key) >= 0)

@@ -79,7 +79,7 @@ export async function verifyChain(
     ...(manifest.origins && { origins: manifest.origins }),
     shards: manifest.shards.map(({ mark }) => mark),
     systemItems: (shard) => readSystemItems(store, manifest, shard),
-    records: (shard, prefix) => mergeRecords(store, chain, shard, prefix),
+    records: (shard, prefixes) => mergeRecords(store, chain, shard, prefixes),
   };
   if (options.deferChecks === true) return source;
   await verifySource(source, options, (shard) =>

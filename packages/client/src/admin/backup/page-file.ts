@@ -142,46 +142,51 @@ function firstKeyOf(block: Uint8Array): Uint8Array | undefined {
   }
 }
 
-/** Yields the blocks of a sorted file that may hold keys with a prefix. It consumes all blocks, for the checksum. */
+/** Yields the blocks of a sorted file that may hold keys with one of the prefixes. It consumes all blocks, for the checksum. */
 async function* blocksWith(
-  prefix: Uint8Array,
+  prefixes: readonly Uint8Array[],
   blocks: AsyncIterable<Uint8Array>,
 ): AsyncGenerator<Uint8Array> {
   // Only the next block shows where the keys of a block end.
   const held = new Writer();
-  let isPast = false;
+  let open = prefixes;
   for await (const block of blocks) {
-    if (isPast) continue;
+    if (open.length === 0) continue;
     const key = firstKeyOf(block);
-    const isHeldBefore = key !== undefined && compareBytes(key, prefix) <= 0;
-    if (held.length > 0 && !isHeldBefore) yield held.bytes.subarray(0, held.length);
+    const isHeldBefore = (prefix: Uint8Array): boolean => key !== undefined && compareBytes(key, prefix) <= 0;
+    if (held.length > 0 && !open.every(isHeldBefore)) yield held.bytes.subarray(0, held.length);
     held.reset();
-    isPast = key !== undefined && !isHeldBefore && !startsWithBytes(key, prefix);
-    if (!isPast) held.raw(block);
+    open = open.filter((prefix) => key === undefined || isHeldBefore(prefix) || startsWithBytes(key, prefix));
+    if (open.length > 0) held.raw(block);
   }
   if (held.length > 0) yield held.bytes.subarray(0, held.length);
 }
 
 /**
- * Yields the pages of a backup file. The file's checksum is checked after its last page. `prefix` selects from a file of
+ * Yields the pages of a backup file. The file's checksum is checked after its last page. `prefixes` select from a file of
  * sorted records.
  */
 export async function* readPageFile(
   store: BackupStore,
   name: string,
   file: FileSummary,
-  prefix: Uint8Array = EMPTY_BYTES,
+  prefixes: readonly Uint8Array[] = [EMPTY_BYTES],
 ): AsyncGenerator<BackupPage> {
-  const isWhole = prefix.length === 0;
+  const isWhole = prefixes.some(({ length }) => length === 0);
   const blocks = splitBlocks(checkedChunks(store, name, file));
   try {
-    for await (const block of isWhole ? blocks : blocksWith(prefix, blocks)) {
+    for await (const block of isWhole ? blocks : blocksWith(prefixes, blocks)) {
       const pages = new Reader(await decodeBlock(block));
       while (pages.remaining > 0) {
         const page = readBackupPage(pages);
         yield isWhole
           ? page
-          : { ...page, records: page.records.filter(({ key }) => startsWithBytes(key, prefix)) };
+          : {
+              ...page,
+              records: page.records.filter(({ key }) =>
+                prefixes.some((prefix) => startsWithBytes(key, prefix)),
+              ),
+            };
       }
     }
   } catch (error) {

@@ -92,6 +92,6 @@ export interface RestoreSource {
   /** Indexed by shard number. */
   readonly shards: readonly ShardMark[];
   systemItems(shard: number): AsyncIterable<BackupSystemItem>;
-  /** Yields the records of a shard in key order, all with values. It may omit those that do not start with `prefix`. */
-  records(shard: number, prefix?: Uint8Array): AsyncIterable<readonly BackupRecord[]>;
+  /** Yields the records of a shard in key order, all with values. It may omit those that start with none of `prefixes`. */
+  records(shard: number, prefixes?: readonly Uint8Array[]): AsyncIterable<readonly BackupRecord[]>;
 }

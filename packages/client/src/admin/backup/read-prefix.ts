@@ -41,13 +41,13 @@ function afterWrites(
 }
 
 /**
- * Passes the records with a prefix to `take`, in no particular order, with the committed transactions applied. Calls of
+ * Passes the records with one of the prefixes to `take`, in no particular order, with the committed transactions applied. Calls of
  * `take` may overlap. The checksum of a file is known only at its end, so use no record before the promise resolves.
  * @internal
  */
 export async function readBackupPrefix(
   source: RestoreSource,
-  prefix: Uint8Array,
+  prefixes: readonly Uint8Array[],
   take: (records: readonly SavedRecord[]) => Promise<void>,
   options: BackupWorkOptions = {},
 ): Promise<void> {
@@ -56,15 +56,16 @@ export async function readBackupPrefix(
   const time = Math.max(...shards.map((mark) => mark.time));
   const isPresent = (record: SavedRecord | undefined): record is SavedRecord =>
     record !== undefined && (record.expiresAt === 0 || record.expiresAt > time);
-  const hasPrefix = ({ key }: { readonly key: Uint8Array }): boolean => startsWithBytes(key, prefix);
+  const hasPrefix = ({ key }: { readonly key: Uint8Array }): boolean =>
+    prefixes.some((prefix) => startsWithBytes(key, prefix));
   const committed = new Set<string>();
   await eachShard(task, shards, { signal: options.signal }, ({ shard }) =>
     addDecisions(source, shard, committed),
   );
 
-  const holders = new ShardMap(source)
-    .covering({ from: prefix, to: prefixEnd(prefix) })
-    .flatMap(({ shard }) => shards[shard] ?? []);
+  const map = new ShardMap(source);
+  const covering = prefixes.flatMap((prefix) => map.covering({ from: prefix, to: prefixEnd(prefix) }));
+  const holders = [...new Set(covering.flatMap(({ shard }) => shards[shard] ?? []))];
   await eachShard(task, holders, options, async ({ shard, records: total }, advance) => {
     // The transaction limits bound the intents of a shard.
     const intents: TransactionWrite[][] = [];
@@ -78,7 +79,7 @@ export async function readBackupPrefix(
       return afterWrites(record, writes, time);
     };
     let count = 0;
-    for await (const batch of source.records(shard, prefix)) {
+    for await (const batch of source.records(shard, prefixes)) {
       await take((batch as readonly SavedRecord[]).filter(hasPrefix).map(resolve).filter(isPresent));
       count += batch.length;
       advance(batch.length);

@@ -42,7 +42,7 @@ function byKey(left: BackupRecord, right: BackupRecord): number {
 export async function* pointRecords(
   parts: PointParts,
   shard: number,
-  prefix: Uint8Array | undefined,
+  prefixes: readonly Uint8Array[] | undefined,
 ): AsyncGenerator<readonly BackupRecord[]> {
   const { base, spool, startShardCount, map, boundaries, hasher } = parts;
   const extent = map.extent(shard);
@@ -54,7 +54,7 @@ export async function* pointRecords(
     .lineage(shard, startShardCount)
     .flatMap((holder) => changesOf(parts, holder).records.get(range) ?? []);
   const ancestor = must(map.lineage(shard, base.shardCount)[0], 'a shard of the backup');
-  const merged = overlay(base.records(ancestor, prefix), merge(spool, runs), byKey);
+  const merged = overlay(base.records(ancestor, prefixes), merge(spool, runs), byKey);
   for await (const batch of merged) {
     const records = batch.filter(({ key, value }) => value !== undefined && isInShard(key));
     if (records.length > 0) yield records;

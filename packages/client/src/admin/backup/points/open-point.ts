@@ -80,7 +80,7 @@ export async function openRestorePoint(
       shards: target.header.shards,
       shardCount,
       ...(origins && { origins }),
-      records: (shard, prefix) => pointRecords(parts, shard, prefix),
+      records: (shard, prefixes) => pointRecords(parts, shard, prefixes),
       systemItems: (shard) => pointSystemItems(parts, shard),
     };
     await verifySource(
