@@ -255,6 +255,36 @@ test('reads finish among transactions of a client whose clock is behind', async 
   });
 });
 
+test('reads finish under continuous writes if an attempt takes longer than a reservation lasts', async () => {
+  using cluster = testCluster({
+    seed: 2,
+    groups: 2,
+    shards: 4,
+    record: false,
+    regions: { machines: { a: ['s1', 's2', 's3', 'c1'], b: ['c2'] }, roundTripsMs: [['a', 'b', 600]] },
+  });
+  const [writer, reader] = [cluster.client(), cluster.client()];
+  const keys = Array.from({ length: 12 }, (_, at) => `a/${at}`);
+  await cluster.run(async () => {
+    await reader.putMany(keys.map((key) => [key, '0']));
+    let isWriting = true;
+    const write = async (): Promise<void> => {
+      while (isWriting) {
+        await writer.atomic({ writes: keys.map((key) => ({ type: 'increment', key, by: 1 })) });
+        await cluster.advance(250);
+      }
+    };
+    const writing = write();
+    try {
+      for (const read of Object.values(reads))
+        expect(new Set(await read(reader, [...keys, 'a/absent'])).size).toBe(1);
+    } finally {
+      isWriting = false;
+      await writing;
+    }
+  });
+});
+
 test('overlapping reservations starve neither writers nor readers', async () => {
   using cluster = skewedCluster();
   const [behind, ahead] = [cluster.client(), cluster.client()];

@@ -74,6 +74,13 @@ const rows: readonly Row[] = [
     driver('if (fits) yield* this.#reserve(priority, checks);', ''),
   ],
   [
+    'atomic-read-never-renews',
+    'a slow read renews its reservation',
+    ['takes longer than a reservation lasts'],
+    script,
+    driver('this.#reservation?.renew();', ''),
+  ],
+  [
     'atomic-reader-trusts-clocks',
     "a reader's second reservation also delays writers whose clocks are behind",
     ['whose clock is behind'],

@@ -115,6 +115,8 @@ export abstract class AtomicRead {
   /** Runs a step whose failure the caller handles. */
   protected try<S extends Step>(create: (done: () => void) => S): Task<S> {
     return resultOf<S>((done) => {
+      // A slow attempt would outlast its reservation, and so would every later one.
+      this.#reservation?.renew();
       const step = create(() => {
         this.#step = undefined;
         done(step);

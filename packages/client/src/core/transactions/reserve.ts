@@ -5,6 +5,8 @@ import { Step } from './step.ts';
 
 /** A reservation that arrives later is of no use. */
 const TIMEOUT_MS = 1_000;
+/** A reservation lasts for 1 s. Most reads end before they would renew it. */
+const RENEW_AFTER_MS = 250;
 /** A priority modulo this is older than that of any clock, and as good as unique. */
 const OLDEST_PRIORITIES = 2 ** 32;
 
@@ -16,6 +18,7 @@ export class Reservation {
   /** That of the last reservation. */
   #priority: number;
   #hasReserved = false;
+  #sentMs = 0;
 
   constructor(core: ClientCore, priority: number) {
     this.#core = core;
@@ -32,6 +35,7 @@ export class Reservation {
   reserve({ checks, writes }: Footprint, done: () => void): void {
     const isOldest = writes.length === 0 && this.#hasReserved;
     this.#hasReserved = true;
+    this.#sentMs = this.#core.ports.clock.monoMs();
     this.#setPriority(isOldest ? this.#ownPriority % OLDEST_PRIORITIES : this.#ownPriority);
     const parts = partsByShard(this.#core, { checks, writes: [], priority: this.#priority });
     let left = parts.length + 1;
@@ -43,6 +47,14 @@ export class Reservation {
       this.#send(part, settled);
     }
     settled();
+  }
+
+  /** Extends the reservations, unless they are recent. Only a holder that has made progress may call it, because it may be waiting for a delayed write. */
+  renew(): void {
+    const nowMs = this.#core.ports.clock.monoMs();
+    if (nowMs - this.#sentMs < RENEW_AFTER_MS) return;
+    this.#sentMs = nowMs;
+    for (const part of this.#held.values()) this.#send(part, () => {});
   }
 
   /** A reservation with another priority would delay the transaction's own writes. */
