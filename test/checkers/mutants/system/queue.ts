@@ -60,7 +60,14 @@ const rows: readonly Row[] = [
     'a running schedule ends when its record is marked as removed',
     ['unschedule ends'],
     schedules,
-    advance('stored?.rule === REMOVED', "stored?.rule === ''"),
+    advance('removals > this.#removals || stored?.rule === REMOVED', 'false'),
+  ],
+  [
+    'removed-schedule-resumed',
+    'a running schedule notices a removal that a declaration has followed',
+    ['at once after unschedule'],
+    schedules,
+    advance('removals > this.#removals', 'false'),
   ],
   [
     'occurrence-lost-after-a-rollback',

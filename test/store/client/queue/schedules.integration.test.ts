@@ -148,6 +148,23 @@ test('unschedule ends a schedule in all processes, and a later declaration start
     expect(secondsAfter(start, times)).toEqual([2, 8]);
   }));
 
+test.each([2_000, 3_000])(
+  'a declaration (every %i ms) at once after unschedule resumes no older one',
+  (every) =>
+    withStart(async (db, cluster, start) => {
+      const { times } = logOccurrences(db);
+      const mail = db.queue('mail');
+      cluster.client().queue('mail').schedule('digest', 1, { every: 2_000 });
+      await cluster.advance(2_000);
+      await mail.unschedule('digest');
+      const again = mail.schedule('digest', 1, { every });
+      await cluster.advance(2_000);
+      await again.close();
+      await cluster.advance(40_000);
+      expect(secondsAfter(start, times)).toEqual([2, every === 2_000 ? 4 : 3]);
+    }),
+);
+
 test('a process with other zone data does not add an occurrence again', () =>
   withClient(async (db, cluster) => {
     const { times } = logOccurrences(db);

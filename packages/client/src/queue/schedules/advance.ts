@@ -55,6 +55,8 @@ export class ScheduleAdvancer {
   #from = Number.POSITIVE_INFINITY;
   /** Orders the declarations. It is 0 if there was no other, and undefined until the first success. */
   #declared: number | undefined;
+  /** The record's number of removals at the last success. A restore can lower it. */
+  #removals: number | undefined;
   /** Undefined after an error, because an outage also keeps the other processes from renewing their lease. */
   #last: Step | undefined;
   /** The monotonic time since which the record has been in the future. */
@@ -71,8 +73,20 @@ export class ScheduleAdvancer {
     this.#from = Math.min(this.#from, now);
     const last = this.#last;
     this.#last = undefined;
-    const run = runTransaction(this.#scope, (tx) => this.#advanceIn(tx, now, last), {}) as Promise<Step>;
-    const step = await traced(this.#scope, 'transaction', run);
+    let removals = 0;
+    const body = async (tx: Tx): Promise<Step> => {
+      const stored = await readSchedule(tx, this.#scope, this.#declaration.name);
+      removals = stored?.removals ?? 0;
+      if (this.#removals !== undefined && (removals > this.#removals || stored?.rule === REMOVED))
+        return { state: 'removed' };
+      return this.#advanceIn(tx, stored, now, last);
+    };
+    const step = await traced(
+      this.#scope,
+      'transaction',
+      runTransaction(this.#scope, body, {}) as Promise<Step>,
+    );
+    this.#removals = removals;
     if (step.state === 'current') {
       this.#from = Math.max(this.#from, step.at);
       this.#declared = step.declared;
@@ -82,11 +96,14 @@ export class ScheduleAdvancer {
     return step;
   }
 
-  async #advanceIn(tx: Tx, now: number, last: Step | undefined): Promise<Step> {
-    const { name, recurrence, digest } = this.#declaration;
+  async #advanceIn(
+    tx: Tx,
+    stored: ScheduleRecord | undefined,
+    now: number,
+    last: Step | undefined,
+  ): Promise<Step> {
+    const { recurrence, digest } = this.#declaration;
     const { rule } = recurrence;
-    const stored = await readSchedule(tx, this.#scope, name);
-    if (stored?.rule === REMOVED && this.#declared !== undefined) return { state: 'removed' };
     let found = stored ?? { rule, since: this.#from, at: 0 };
     if (this.#needsReset(found, now)) found = { rule, since: now, at: now };
     const wakeAt = Math.min(recurrence.next(now), now + PAUSE_MS_MAX);
@@ -110,6 +127,7 @@ export class ScheduleAdvancer {
     const record = {
       ...(await this.#addDue(tx, withRule(found, rule, this.#from), now)),
       digest,
+      removals: stored?.removals,
       lease: isContested
         ? { declared: Math.max(declared, isOwn ? (lease?.declared ?? 0) : 0), until: wakeAt }
         : undefined,

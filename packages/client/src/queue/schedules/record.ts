@@ -30,7 +30,8 @@ export function removeSchedule(scope: Scope, name: string, options: CallOptions)
   const body = async (tx: Tx): Promise<boolean> => {
     const record = await readSchedule(tx, scope, name);
     if (record === undefined || record.rule === REMOVED) return false;
-    tx.put(SCHEDULES + name, encode({ rule: REMOVED, since: 0, at: record.at }));
+    const removals = (record.removals ?? 0) + 1;
+    tx.put(SCHEDULES + name, encode({ rule: REMOVED, since: 0, at: record.at, removals }));
     return true;
   };
   return runTransaction(scope, body, options) as Promise<boolean>;
