@@ -12,7 +12,7 @@ const cents = z.number().transform((euros) => euros * 100);
 const Count = z.object({ n: z.int() });
 
 function codecOf<T>(schema?: StandardSchema<unknown, T>, prefix = 'v/'): JsonCodec<T> {
-  return new JsonCodec(KeySpace.root.nested(prefix), { schema });
+  return new JsonCodec(KeySpace.root.nested(prefix), schema ? { schema } : {});
 }
 
 async function read<T>(text: string | Uint8Array, schema?: StandardSchema<unknown, T>): Promise<T> {

@@ -253,7 +253,7 @@ test.for([
   ['a long fraction', '{"a":12345678901234567.89}', undefined],
 ] as const)('%s survives a transaction that has not read the key, and a move', ([, text, schema]) =>
   withClient(async (db) => {
-    const view = db.json<object>('v/', { schema });
+    const view = db.json<object>('v/', schema && { schema });
     await db.put('v/k', text);
     const value = { ...(await view.get('k'))?.value };
     const refused = async (...steps: ((tx: JsonTx<object>) => void)[]) =>
@@ -459,6 +459,7 @@ test('mistaken arguments are rejected with advice', () =>
     expect(() => db.json({ schema: Item } as never)).toThrow('use json(prefix, { schema })');
     expect(() => db.json('', Item as never)).toThrow('use json(prefix, { schema })');
     expect(() => db.json('', { shema: Item } as never)).toThrow('did you mean "schema"?');
+    expect(() => db.json('', { schema: undefined } as never)).toThrow('schema is undefined');
     for (const schema of [null, { type: 'object' }])
       expect(() => db.json('', { schema } as never)).toThrow('Standard Schema');
     await expect(view.put('a', 1, { ifValue: '1' } as never)).rejects.toThrow('use ifVersion');
@@ -522,7 +523,7 @@ test('JSON.stringify shows the bytes of a record as text or hexadecimal', () =>
 
 test.each([undefined, z.int()])('a view counts the increments of a hundred callers (schema %#)', (schema) =>
   withClient(async (db, cluster) => {
-    const counts = db.json<number>('counts/', { schema });
+    const counts = db.json<number>('counts/', schema && { schema });
     expect(await counts.exists('a')).toBe(false);
     const results = await Promise.all(Array.from({ length: 100 }, () => counts.increment('a')));
     expect(new Set(results.map(({ value }) => value)).size).toBe(100);

@@ -45,6 +45,8 @@ function schemaOf<T>(options: JsonOptions<T, unknown>): StandardSchema<unknown, 
     throw new InvalidArgumentError('a schema is an option of json: use json(prefix, { schema })');
   checkOptions('json', options, jsonRules);
   const { schema } = options;
+  if (schema === undefined && 'schema' in options)
+    throw new InvalidArgumentError('schema is undefined: check its import, or omit it to validate nothing');
   if (schema === undefined || typeof schema?.['~standard']?.validate === 'function') return schema;
   throw new InvalidArgumentError(
     'schema must implement Standard Schema: use a validator such as Zod 3.24 or later, Valibot or ArkType',

@@ -9,7 +9,7 @@ import type { StandardSchema } from './schema.ts';
 /** The options of `json`. */
 export interface JsonOptions<T, Input = T> {
   /** Validates each value that is written or read. Without it, any JSON is taken for a `T`. */
-  readonly schema?: StandardSchema<Input, T> | undefined;
+  readonly schema?: StandardSchema<Input, T>;
 }
 
 /** A record of a typed view. Its key does not include the view's prefix. */

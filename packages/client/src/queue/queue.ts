@@ -71,7 +71,7 @@ export class Queue<T, Input = T> {
     this.name = name;
     this.#outer = outer;
     this.#scope = { ...outer, keys };
-    this.#codec = new JsonCodec(keys, { schema: options.schema });
+    this.#codec = new JsonCodec(keys, options);
   }
 
   /**

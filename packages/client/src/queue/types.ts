@@ -5,7 +5,7 @@ import type { Tx } from '../transactions/types.ts';
 /** The options of `queue`. */
 export interface QueueOptions<T, Input = T> {
   /** Validates the data of each job when it is added and before it runs. Without it, any JSON is taken for a `T`. */
-  readonly schema?: StandardSchema<Input, T> | undefined;
+  readonly schema?: StandardSchema<Input, T>;
 }
 
 /** The options of a new job. */

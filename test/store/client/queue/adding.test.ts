@@ -75,6 +75,7 @@ const misuses: [string, (db: Db) => unknown][] = [
   ['braces', (db) => db.queue('mail}/j/{')],
   ['control characters', (db) => db.queue('a\nb')],
   ['must be a string', (db) => db.queue(7 as never)],
+  ['schema is undefined', (db) => db.queue('mail', { schema: undefined } as never)],
   ['use queue(name, { schema })', (db) => db.queue('mail', doubled as never)],
   ['including its namespace', (db) => db.namespace('n'.repeat(1_000)).queue('mail')],
   [
