@@ -1,8 +1,13 @@
+import { isDeepStrictEqual } from 'node:util';
 import type { AnyMachine } from '@flotilla/library/assemble';
 import { expect, test } from 'vitest';
 import { LibraryCluster } from './cluster.ts';
 
 const OPEN = Object.freeze({ name: 'open' });
+
+/** A view cannot be identical to these. */
+const CLOSED = { name: 'closed', next: [OPEN] };
+const LABELS = new Map([[CLOSED, { text: 'Closed' }]]);
 
 class Line {
   names = ['zoe', 'ada'];
@@ -57,6 +62,7 @@ function initial() {
     born,
     frozen,
     status: OPEN,
+    phase: CLOSED,
     users: new Map([['ada', ada]]),
     members: new Set<object>([ada, born, frozen]),
     bytes: Buffer.from('ba'),
@@ -96,12 +102,20 @@ test('a query cannot change the state', async () => {
     (state) => state.members.delete(state.ada),
     (state) => state.line.next(),
     (state) => state.tally.count('zoe'),
+    (state) => state.bytes.sort(),
+    (state) => state.born.setTime(9),
+    ({ members, ada }) => members.isSupersetOf(new Set([ada])) && ada.age++,
+    ({ members, born }) => members.has(born) && members.clear(),
+    (state) => {
+      try {
+        return state.scores.sort();
+      } catch {
+        return 'caught';
+      }
+    },
   ];
   for (const write of writes)
     await expect(read(write), String(write)).rejects.toThrow('a query cannot change the state');
-  for (const use of [(ledger: Ledger) => ledger.take(), (ledger: Ledger) => ledger.first])
-    await expect(read(({ ledger }) => use(ledger))).rejects.toThrow('a query cannot use a #private member');
-  expect(await read(({ bytes, born }) => [String(bytes.sort()), born.setTime(9)])).toEqual(['ab', 9]);
   expect(await read((state) => ({ ...state, ledger: 0 }))).toEqual({ ...initial(), ledger: 0 });
 });
 
@@ -125,6 +139,16 @@ test('a query reads the state like the object itself, and its answer is a copy',
     ],
     ({ members, ada }) => members.difference(new Map([[ada, 1]])).size,
     (state) => [...state.users].map((entry) => entry.reverse()),
+    ({ phase }) => [phase === CLOSED, [CLOSED].includes(phase)],
+    ({ phase }) => (LABELS.get(phase) as { text: string }).text,
+    ({ phase }) => {
+      if (phase !== CLOSED) throw new Error('still open');
+      return phase.name;
+    },
+    ({ users }) => isDeepStrictEqual(users, new Map([['ada', { age: 36 }]])),
+    ({ members }) => isDeepStrictEqual(members, initial().members),
+    ({ users, scores }) => [structuredClone(users), structuredClone(scores).sort()],
+    ({ ledger }) => ledger.first,
     (state) => [state.line instanceof Line, state.line.copy.sort(), state.tally.total],
     (state) => [new TextDecoder().decode(state.bytes), state.born.getTime(), { ...state.ada }],
   ];
@@ -134,15 +158,51 @@ test('a query reads the state like the object itself, and its answer is a copy',
   expect(await read(({ scores }) => scores)).toEqual([3, 1, 2]);
 });
 
-test('a query can call a function of the state, unless that is bound to an object', async () => {
-  const read = await start(() => ({ board: new Board() }));
-  const use = (query: (board: Board) => unknown) => read((state) => query(Reflect.get(state, 'board')));
-  await expect(use((board) => board.top())).rejects.toThrow('cannot call a bound function');
-  await expect(use((board) => board.bound())).rejects.toThrow('cannot call a bound function');
-  expect(await use((board) => [board.scores, board.ranked()])).toEqual([
-    [3, 1, 2],
-    [3, 2, 1],
-  ]);
+test('a write that the views cannot see is refused and undone', async () => {
+  const create = () => ({ board: new Board(), ledger: new Ledger() });
+  type Own = ReturnType<typeof create>;
+  let snapshots = 0;
+  const machine = {
+    initial: create,
+    apply: ({ board }: Own, score: number) => board.scores.push(score),
+    snapshot: ({ board, ledger }: Own) => {
+      snapshots++;
+      return { scores: board.scores, first: ledger.first };
+    },
+    restore: ({ scores }: Board) => ({ ...create(), board: Object.assign(new Board(), { scores }) }),
+  };
+  const cluster = await LibraryCluster.start({ machine: machine as AnyMachine });
+  const [{ node }] = cluster.byRole();
+  const read = (query: (state: Own) => unknown) => cluster.finish(node.read(query as () => unknown));
+  await cluster.finish(node.propose(0));
+  const writes: ((state: Own) => unknown)[] = [
+    ({ board }) => board.top(),
+    ({ ledger }) => ledger.take(),
+    ({ board }) => [structuredClone(board.scores), board.scores.sort()],
+    ({ board, ledger }) => {
+      board.scores.push(ledger.first.sum);
+      throw new Error('after the write');
+    },
+  ];
+  for (const write of writes) {
+    await expect(read(write), String(write)).rejects.toThrow('a query cannot change the state');
+    expect(await read(({ board, ledger }) => [board.scores, board.bound(), ledger.first])).toEqual([
+      [3, 1, 2, 0],
+      [3, 2, 1, 0],
+      { sum: 1 },
+    ]);
+  }
+  const before = snapshots;
+  expect(await read(({ board }) => board.ranked())).toEqual([3, 2, 1, 0]);
+  await expect(read(() => JSON.parse('absent'))).rejects.toThrow(SyntaxError);
+  expect(snapshots).toBe(before);
+});
+
+test('an asynchronous query never gets the object itself', async () => {
+  const read = await start();
+  const late = read(async ({ scores }) => (await scores).sort());
+  await expect(late).rejects.toThrow('must be synchronous');
+  expect(await read(({ scores }) => scores)).toEqual([3, 1, 2]);
 });
 
 test('the instances in an answer or an error are copies, or are refused', async () => {
@@ -164,8 +224,8 @@ test('the instances in an answer or an error are copies, or are refused', async 
 test('a query can use a URL and a new set, and keeps its own error', async () => {
   const read = await start(() => ({ ...initial(), url: new URL('http://127.0.0.1/a') }));
   const urlOf = (state: State): URL => Reflect.get(state, 'url');
-  expect(await read((state) => Object.assign(urlOf(state), { pathname: '/b' }).pathname)).toBe('/b');
-  expect(((await read(urlOf)) as URL).pathname).toBe('/a');
+  await expect(read((state) => urlOf(state).searchParams.set('b', '1'))).rejects.toThrow('cannot change');
+  expect(((await read(urlOf)) as URL).href).toBe('http://127.0.0.1/a');
   expect(await read(({ members, ada }) => members.union(new Set()).add(ada).add({}).size)).toBe(4);
   await expect(
     read(({ members }) => Object.assign([...members.union(new Set())][0] as object, { age: 1 })),
@@ -181,13 +241,22 @@ test('a query can use a URL and a new set, and keeps its own error', async () =>
 test('a query reads buffers and patterns, and cannot change them or a weak collection', async () => {
   const create = () => {
     const { buffer } = Uint8Array.of(1, 2);
-    return { buffer, data: new DataView(buffer, 1), pattern: /a/g, weak: new WeakSet() };
+    return {
+      buffer,
+      data: new DataView(buffer, 1),
+      pattern: Object.assign(/a/g, { lastIndex: 1 }),
+      weak: new WeakSet(),
+    };
   };
   const read = await start(create);
   const use = (query: (state: ReturnType<typeof create>) => unknown) => read(query as () => unknown);
   expect.soft(await use(({ buffer }) => [...new Uint8Array(buffer)])).toEqual([1, 2]);
-  await use(({ data, pattern }) => [data.setUint8(0, 9), pattern.test('a')]);
-  expect.soft(await use(({ data, pattern }) => [data.getUint8(0), pattern.test('a')])).toEqual([2, true]);
+  await expect(use(({ data }) => data.setUint8(0, 9))).rejects.toThrow('cannot change the state');
+  await expect(use(({ buffer }) => new Uint8Array(buffer).fill(9))).rejects.toThrow(
+    'cannot change the state',
+  );
+  await expect(use(({ pattern }) => pattern.test('ba'))).rejects.toThrow('cannot change the state');
+  expect(await use(({ data, pattern }) => [data.getUint8(0), pattern.lastIndex])).toEqual([2, 1]);
   await expect(use(({ weak }) => void weak.add(OPEN))).rejects.toThrow('cannot change the state');
 });
 
@@ -204,5 +273,5 @@ test('only the first query visits all properties of a large frozen object', asyn
   const before = visits;
   expect(await read((state) => Reflect.get(state.users, 'user7').age)).toBe(7);
   await expect(read((state) => Reflect.get(state.users, 'user7').age++)).rejects.toThrow('cannot change');
-  expect(await read((state) => Reflect.get(state.users, 'visits'))).toBe(before + 1);
+  expect(visits).toBe(before);
 });

@@ -153,4 +153,4 @@ export function assembleNode(ports: NodePorts, settings: NodeSettings): Assemble
   };
 }
 
-export { sourceOf } from './core/state/copy.ts';
+export { sourceOf } from './core/state/read-only-view.ts';

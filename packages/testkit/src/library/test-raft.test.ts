@@ -96,6 +96,20 @@ test('a read that calls a closure over the state fails the check', async () => {
   await expect(cluster.check()).rejects.toThrow(/^convergence: .*n2.* have different states/);
 });
 
+test('a write of a read that follows a comparison with a constant fails the check', async () => {
+  const OPEN = { name: 'open' };
+  using cluster = testRaft({
+    initial: () => ({ status: OPEN, count: 0 }),
+    apply: () => {},
+    snapshot: ({ count }) => count,
+    restore: (count: number) => ({ status: OPEN, count }),
+  });
+  await cluster.run(() =>
+    cluster.node('n2').read((state) => state.status === OPEN && Reflect.set(state, 'count', 1)),
+  );
+  await expect(cluster.check()).rejects.toThrow(/^convergence: .*n2.* have different states/);
+});
+
 test('the loss of a majority of the disks fails the check', async () => {
   using cluster = testRaft(adder(1));
   for (const id of ['n1', 'n2']) cluster.wipe(id);

@@ -1,5 +1,6 @@
 import { changeOf, type Mutant, mutantsOf } from './mutant.ts';
 
+const memoryQuery = changeOf('library/core/state/memory-query.ts');
 const machine = changeOf('library/core/state/machine.ts');
 const transaction = changeOf('library/core/state/transaction.ts');
 const session = changeOf('library/core/proposals/session.ts');
@@ -21,10 +22,19 @@ export const library: readonly Mutant[] = mutantsOf('library', [
     'library-query-writes',
     'a query cannot change an object in memory',
     OWN,
-    machine(
-      "program.query(program.view(transaction), (state) => synchronous('a query', query(state)))",
-      "synchronous('a query', query(program.view(transaction)))",
-    ),
+    memoryQuery('if (views.hasWritten) refuse();', ''),
+  ],
+  [
+    'library-answer-of-view',
+    'the answer of a query comes from the object itself',
+    OWN,
+    memoryQuery('copyData(query(queried.state))', 'copyData(query(views.of(queried.state)))'),
+  ],
+  [
+    'library-interrupted-query-writes',
+    'a write is undone that follows the end of the run on views',
+    OWN,
+    machine('if (isDiscarded) this.#loadProgram(false);', ''),
   ],
   [
     'library-instance-shared',

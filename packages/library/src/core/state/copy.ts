@@ -1,23 +1,14 @@
-import { UsageError } from '@flotilla/base';
+import { compareBytes, UsageError } from '@flotilla/base';
 import { isPlainObject } from '../value-codec.ts';
 import { builtInOf, hasPrivateMembers, isBound, isUrlClass } from './classes.ts';
 
 const CLONED_PROTOTYPES: ReadonlySet<object> = new Set([
   // oxlint-disable-next-line no-restricted-globals -- The class is only compared.
   Date.prototype,
-  RegExp.prototype,
   ArrayBuffer.prototype,
   // oxlint-disable-next-line no-restricted-globals -- The class is only compared.
   DataView.prototype,
 ]);
-
-/** The property under which a read-only view has its object. */
-export const SOURCE: unique symbol = Symbol('source');
-
-/** Returns the object of a read-only view, and any other value itself. */
-export function sourceOf(value: unknown): unknown {
-  return (isObject(value) && (value as { [SOURCE]?: object })[SOURCE]) || value;
-}
 
 /** A constant cannot change, so it keeps its identity in views and copies. */
 export function isConstant(value: object): boolean {
@@ -37,8 +28,7 @@ export function isTemporal(value: object): boolean {
 export function copyData<T>(root: T): T {
   if (typeof root !== 'object' && typeof root !== 'function') return root;
   const copies = new Map<object, object>();
-  const copyOf = (given: unknown): unknown => {
-    const value = sourceOf(given);
+  const copyOf = (value: unknown): unknown => {
     if (typeof value === 'function' && isBound(value)) refuse('a function that is bound to an object');
     if (!isObject(value)) return value;
     const copy = copies.get(value) ?? shallowCopy(value);
@@ -53,11 +43,25 @@ export function copyData<T>(root: T): T {
 
 /** Copies a date, a regular expression, a URL or binary data. Returns undefined for any other object. */
 export function copyLeaf(value: object, prototype: object): object | undefined {
+  if (prototype === RegExp.prototype)
+    return Object.assign(structuredClone(value), { lastIndex: (value as RegExp).lastIndex });
   if (CLONED_PROTOTYPES.has(prototype)) return structuredClone(value);
   if (isUrlClass(prototype)) return Reflect.construct(prototype.constructor, [String(value)]);
   // This method serves all typed arrays. That of `Buffer` does not copy.
   if (ArrayBuffer.isView(value) && 'length' in value) return Uint8Array.prototype.slice.call(value);
   return undefined;
+}
+
+/** Whether a result of `copyLeaf` still has the contents of its source. */
+export function isSameLeaf(copy: unknown, source: object): boolean {
+  const [now, before] = [contentsOf(copy as object), contentsOf(source)];
+  return typeof now === 'string' ? now === before : compareBytes(now, before as Uint8Array) === 0;
+}
+
+function contentsOf(leaf: object): string | Uint8Array {
+  if (ArrayBuffer.isView(leaf)) return new Uint8Array(leaf.buffer, leaf.byteOffset, leaf.byteLength);
+  if (leaf instanceof ArrayBuffer) return new Uint8Array(leaf);
+  return leaf instanceof RegExp ? String(leaf.lastIndex) : String(leaf.valueOf());
 }
 
 /** Leaves collections empty. Returns the value itself if it cannot change. */

@@ -136,12 +136,17 @@ export class LibraryMachine implements GroupMachine {
 
   durable(): void {}
 
-  /** Runs a query on the applied state. Throws only for a fault of the storage. */
+  /** Runs a query on the applied state. Throws only for a fault of the storage, or if the state cannot be rebuilt. */
   query(query: (state: unknown) => unknown): Settled {
     const { program } = this.#options;
-    return this.#attempt(this.#begin(), (transaction) =>
-      program.query(program.view(transaction), (state) => synchronous('a query', query(state))),
-    );
+    const run = (state: unknown): unknown => synchronous('a query', query(state));
+    let isDiscarded = false;
+    const discard = (): void => {
+      isDiscarded = true;
+    };
+    const answer = this.#attempt(this.#begin(), (transaction) => program.query(transaction, run, discard));
+    if (isDiscarded) this.#loadProgram(false);
+    return answer;
   }
 
   /** Changes when later snapshots are due, so only a sole member may do it. */

@@ -9,8 +9,8 @@ import type { Versions } from '../formats.ts';
 import { ADVISED_SNAPSHOT_BYTES, VALUE_BYTES_MAX } from '../limits.ts';
 import { decodeValue, encodeSnapshot, encodeValue } from '../value-codec.ts';
 import { copyData } from './copy.ts';
+import { queryMemory } from './memory-query.ts';
 import { contextOf, type HashOccasion, type Program, synchronous, type Versioning } from './program.ts';
-import { queryReadOnly } from './read-only-view.ts';
 import { checkImplemented } from './refusals.ts';
 import {
   checkReplay,
@@ -61,7 +61,6 @@ export class MemoryProgram implements Program {
   readonly kind = 'memory';
   readonly machine: Machine;
   readonly detach: Program['detach'] = copyData;
-  readonly query: Program['query'] = queryReadOnly;
   readonly #log: LogSink;
   #state: unknown;
   #snapshotBytes = 0;
@@ -200,6 +199,11 @@ export class MemoryProgram implements Program {
 
   view(): unknown {
     return this.#state;
+  }
+
+  query({ versions }: Transaction, query: (state: unknown) => unknown, discard: () => void): unknown {
+    const state = this.#state;
+    return queryMemory({ state, encode: () => this.#encode(state, versions), discard }, query);
   }
 
   /** The stored snapshot and hash may cover a NaN with other bytes, which a restart would take for changed data. */

@@ -36,10 +36,10 @@ export interface Program {
   checkpoint?(transaction: Transaction): void;
   /** Returns all keys and values that a checkpoint would leave, in order. Undefined if a checkpoint is not possible. */
   export?(versions: Versions): [key: string, value: Uint8Array][] | undefined;
-  /** The state for a query or for `validate`. */
+  /** The state for `validate`. */
   view(transaction: Transaction): unknown;
-  /** Runs a query on a view, so that neither it nor the user of its answer can change the state. */
-  query(view: unknown, query: (view: unknown) => unknown): unknown;
+  /** Runs a query, so that neither it nor the user of its answer can change the state. After `discard`, it needs a `load`. */
+  query(transaction: Transaction, query: (state: unknown) => unknown, discard: () => void): unknown;
   /** Returns a value of the application in a form that shares nothing with the state, or throws. */
   detach<T>(value: T): T;
 }

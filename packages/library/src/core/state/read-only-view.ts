@@ -1,6 +1,5 @@
-import { UsageError } from '@flotilla/base';
 import { builtInOf, isBound, isNative } from './classes.ts';
-import { copyData, copyLeaf, isConstant, isObject, isTemporal, SOURCE, sourceOf } from './copy.ts';
+import { copyLeaf, isConstant, isObject, isSameLeaf, isTemporal } from './copy.ts';
 
 type Method = (...args: unknown[]) => unknown;
 
@@ -21,8 +20,6 @@ const SET_OPERATIONS: ReadonlySet<unknown> = new Set([
   'symmetricDifference',
   'union',
 ]);
-/** In the messages of the engine for a `#private` member of a proxy. */
-const PRIVATE_MEMBER = /private (?:member|method) |^Receiver must be an instance of class/;
 /** The methods that visit every element of an array. They are faster on an array than on its proxy. */
 const WHOLE_ARRAY_METHODS: ReadonlySet<unknown> = new Set(
   (['filter', 'flatMap', 'forEach', 'map', 'reduce', 'toSorted'] as const).map(
@@ -35,43 +32,50 @@ const KEPT_COPY_PROPERTIES_MIN = 32;
 /** Without these results of `targetOf`, reading one property of a large frozen object would visit all of them. */
 const keptTargets = new WeakMap<object, object | undefined>();
 
+/** The property under which a view has its object. */
+const SOURCE: unique symbol = Symbol('source');
+
+/** Returns the object of a view, and any other value itself. */
+export function sourceOf(value: unknown): unknown {
+  return (isObject(value) && (value as { [SOURCE]?: object })[SOURCE]) || value;
+}
+
 /**
- * Runs a query on a view of an object in memory, in which writes throw. The cost depends only on what the query reads.
- * The answer is a copy. So is an error that contains a part of the state.
+ * The views of an object in memory for one run of a query. They keep its writes from the object, at a cost that depends only on
+ * what it reads. An object has one view, so that comparisons within the state lead to the same branches.
  */
-export function queryReadOnly(state: unknown, query: (view: unknown) => unknown): unknown {
-  const views = new Views();
-  try {
-    return copyData(query(views.of(state)));
-  } catch (cause) {
-    if (!(cause instanceof TypeError && PRIVATE_MEMBER.test(cause.message)))
-      throw containsView(cause) ? copyData(cause) : cause;
-    throw new UsageError(
-      `a query cannot use a #private member of the state, because its writes could not be refused: make it an ordinary one (${cause.message})`,
-    );
-  }
-}
-
-function containsView(root: unknown): boolean {
-  const parts = new Set([root]);
-  for (const part of parts) {
-    if (!isObject(part) || ArrayBuffer.isView(part)) continue;
-    if (sourceOf(part) !== part) return true;
-    for (const key of Reflect.ownKeys(part)) parts.add(Object.getOwnPropertyDescriptor(part, key)?.value);
-    if (part instanceof Map || part instanceof Set) for (const item of part) parts.add(item);
-  }
-  return false;
-}
-
-/** The views of one query. An object has one view, so comparisons within the state work. */
-class Views {
+export class Views {
+  /** The writes of such a function would bypass the views, so it throws instead. */
+  hasCalledBound = false;
+  #hasRefused = false;
   readonly #views = new Map<object, object>();
   /** By the views that are copies. */
   readonly #originals = new Map<unknown, object>();
-  readonly #handler: ProxyHandler<object> = {
-    ...REFUSALS,
-    get: (source, key, view) => this.#property(source, key, view),
+  readonly #refuse = (): never => {
+    this.#hasRefused = true;
+    throw new Error('a query cannot change the state');
   };
+  readonly #refuseBound = (): never => {
+    this.hasCalledBound = true;
+    throw new Error('a view cannot call a bound function');
+  };
+  readonly #handler: ProxyHandler<object> = {
+    get: (source, key, view) => this.#property(source, key, view),
+    set: this.#refuse,
+    defineProperty: this.#refuse,
+    deleteProperty: this.#refuse,
+    setPrototypeOf: this.#refuse,
+    preventExtensions: this.#refuse,
+  };
+
+  /** Whether the query has tried to write, even if it has caught the error. */
+  get hasWritten(): boolean {
+    return this.#hasRefused || this.#originals.entries().some(([copy, source]) => !isSameLeaf(copy, source));
+  }
+
+  hasVisited(value: object): boolean {
+    return this.#views.has(value);
+  }
 
   of(value: unknown): unknown {
     if (!isObject(value)) return value;
@@ -89,7 +93,10 @@ class Views {
     if (target === undefined) return source;
     if (Array.isArray(source) || builtInOf(source) === undefined) {
       if (target === source) return new Proxy(source, this.#handler);
-      return new Proxy(target, { ...REFUSALS, get: (_, key, view) => this.#property(source, key, view) });
+      return new Proxy(target, {
+        ...this.#handler,
+        get: (_, key, view) => this.#property(source, key, view),
+      });
     }
     if (isTemporal(source)) return source;
     // Native functions accept no proxy of a date or a typed array, so the query gets a copy.
@@ -98,7 +105,7 @@ class Views {
       this.#originals.set(copy, source);
       return copy;
     }
-    return new Proxy(target, { ...REFUSALS, get: (_, key, view) => this.#member(source, key, view) });
+    return new Proxy(target, { ...this.#handler, get: (_, key, view) => this.#member(source, key, view) });
   }
 
   #property(source: object, key: string | symbol, view: unknown): unknown {
@@ -114,7 +121,7 @@ class Views {
             args,
           );
     }
-    if (typeof value === 'function' && Object.hasOwn(source, key) && isBound(value)) return refuseBound;
+    if (typeof value === 'function' && Object.hasOwn(source, key) && isBound(value)) return this.#refuseBound;
     // An inherited getter sees only views, so its result needs none.
     return isObject(value) && Object.hasOwn(source, key) ? this.of(value) : value;
   }
@@ -124,7 +131,7 @@ class Views {
     if (!isBuiltInMember(source, key)) return this.#property(source, key, view);
     const member: unknown = Reflect.get(source, key);
     if (typeof member !== 'function' || key === 'constructor') return this.of(member);
-    if (COLLECTION_WRITES.has(key)) return refuse;
+    if (COLLECTION_WRITES.has(key)) return this.#refuse;
     return (...args: unknown[]) => {
       const result = Reflect.apply(
         member,
@@ -177,26 +184,6 @@ function mapped<T>(items: Iterator<T>, convert: (item: T) => unknown): Iterator<
     return: () => items.return?.() ?? { done: true, value: undefined },
   });
 }
-
-function refuse(): never {
-  throw new UsageError(
-    'a query cannot change the state: work on a copy, as with toSorted instead of sort, or change it in apply',
-  );
-}
-
-function refuseBound(): never {
-  throw new UsageError(
-    'a query cannot call a bound function of the state, because its writes could not be refused: replace the arrow function or bind by a method',
-  );
-}
-
-const REFUSALS: ProxyHandler<object> = {
-  set: refuse,
-  defineProperty: refuse,
-  deleteProperty: refuse,
-  setPrototypeOf: refuse,
-  preventExtensions: refuse,
-};
 
 function isBuiltInMember(owner: object | null, key: string | symbol): boolean {
   if (owner === null) return false;
