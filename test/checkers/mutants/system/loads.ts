@@ -67,7 +67,7 @@ const rows: readonly Row[] = [
     'a worker stops the load of its queue',
     ['a worker stops a load'],
     load,
-    loader('if (error instanceof WorkersFound) {', 'if (error === WorkersFound) {'),
+    loader('error instanceof WorkersFound', 'error === WorkersFound'),
   ],
   [
     'load-accepts-a-killed-dump',
