@@ -1,6 +1,6 @@
 import { ConflictError, type Db, OutOfRangeError, type Write } from '@flotilla/client';
 
-/** An inventory, a rate limiter and a payment, quoted in docs/guide/transactions.md and docs/guide/request-ids.md. */
+/** An inventory, a rate limiter and a payment, as described in docs/guide/transactions.md. */
 
 /** Takes the items from the stock and records the order. It is safe to repeat after an unknown outcome. */
 export async function placeOrder(db: Db, id: string, items: Record<string, number>): Promise<boolean> {

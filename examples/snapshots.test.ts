@@ -2,7 +2,7 @@ import { type Db, SnapshotLostError } from '@flotilla/client';
 import { testCluster } from '@flotilla/testkit';
 import { expect, test } from 'vitest';
 
-// Runs the programs of docs/guide/snapshots.md.
+// Reports that read snapshots, as described in docs/guide/transactions.md.
 
 async function totalBalance(db: Db): Promise<number> {
   const snapshot = await db.snapshot({ prefix: 'balance/' });

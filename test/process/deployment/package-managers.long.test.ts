@@ -43,7 +43,7 @@ const routes: readonly Route[] = [
   { section: 'From git', manager: 'npm@12.2.3', reinstall: 'npm ci --allow-git=root' },
 ];
 
-const guide = readFileSync(join(root, 'docs/guide/installation.md'), 'utf8');
+const guide = readFileSync(join(root, 'docs/guide/getting-started.md'), 'utf8');
 let tarballs: string;
 
 beforeAll(async () => {

@@ -60,9 +60,7 @@ test('the commands in the guides behave as documented', async () => {
   await runGettingStarted(shell, first);
   await first.stop();
   await Cluster.start(options);
-  for (const step of stepsOf('guide/import-export.md')) await runStep(step, shell);
-  // The operations guides assume a cluster with two groups.
-  await runStep({ command: 'flotilla leave 3 --wait', expected: [] }, shell);
+  for (const step of stepsOf('guide/command-line.md')) await runStep(step, shell);
   const pages = ['scaling', 'placement', 'production', 'monitoring'].map((name) => `operations/${name}.md`);
   for (const step of pages.flatMap(stepsOf))
     await runStep({ ...step, command: ownPorts(step.command) }, shell);
