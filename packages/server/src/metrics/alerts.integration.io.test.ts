@@ -23,9 +23,9 @@ const alerts = groups.flatMap(({ rules }) => rules);
 const documented = new Map(
   [
     ...(text('docs/reference/metrics.md') + text('docs/operations/networking.md')).matchAll(
-      /^\| `(\w+)` +\| (\w+)(?: by `(\w+)`)? +\|/gm,
+      /^\| `(\w+)(?:\{(\w+)\})?` +\| (Histogram\.)?/gm,
     ),
-  ].map(([, name = '', kind = '', label]) => [name, { kind, label }] as const),
+  ].map(([, name = '', label, mark]) => [name, { isHistogram: mark !== undefined, label }] as const),
 );
 
 /** Reports unknown metrics and labels in an expression. */
@@ -39,7 +39,7 @@ function problemsOf(expression: string): string[] {
   if (named.length === 0) problems.push(`no metric in ${expression}`);
   for (const [, name = '', label] of named) {
     const family = documented.get(name.replace(/_(bucket|sum|count)$/, ''));
-    const found = documented.get(name) ?? (family?.kind === 'histogram' ? family : undefined);
+    const found = documented.get(name) ?? (family?.isHistogram ? family : undefined);
     if (found === undefined) problems.push(`${name} is not in docs/reference/metrics.md`);
     else if (label !== undefined && !['instance', 'le', found.label].includes(label)) {
       problems.push(`${name} has no label ${label}`);

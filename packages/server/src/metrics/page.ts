@@ -19,12 +19,9 @@ const intro = `# Metrics
 Each store serves \`GET /metrics\` in the Prometheus text format. This page is generated; update it with
 \`npm test -- packages/server/src/metrics -u\`.
 
-The number of its series grows with the number of stores (label \`peer\`), but not with shards or groups. Group metrics are
-sums or worst cases, except for the ten busiest groups. Counters reset when the process starts. Durations are in
-seconds, with histogram buckets from 0.1 ms to 10 s.
-
-\`deploy/prometheus/rules.yaml\` defines alerts, each with a [runbook](../runbooks/alerts.md).
-\`deploy/grafana/flotilla.json\` is a dashboard.
+A name that ends in \`_total\` is a counter, which resets when the process starts. The others are gauges, unless they are marked as
+histograms, whose buckets range from 0.1 ms to 10 s. Braces show a label. The number of series grows with the stores, but not with
+shards or groups.
 `;
 
 /** Generates `docs/reference/metrics.md`. */
@@ -36,19 +33,14 @@ export function metricsPage(): string {
     metrics: namedQueueMetrics,
   };
   const areas = [...metricAreas.map((area) => ({ ...area, about: '' })), named];
-  const sections = areas.map(({ title, about, metrics }) => {
-    const rows = metrics.map(({ name, kind, label, help }) => [
-      `\`${name}\``,
-      label === undefined ? kind : `${kind} by \`${label}\``,
-      help,
-    ]);
-    return `## ${title}\n\n${about}${table(rows)}`;
-  });
+  const sections = areas.map(({ title, about, metrics }) => `## ${title}\n\n${about}${table(metrics)}`);
   const processMetrics = new ProcessMetrics();
-  const rows = processNames.map((name) => {
-    const { kind = 'unknown', help = '' } = processMetrics.describe(name) ?? {};
-    return [`\`${name}\``, kind, help];
-  });
+  const rows = processNames.map((name) => ({
+    name,
+    kind: 'unknown',
+    help: '',
+    ...processMetrics.describe(name),
+  }));
   const about =
     'These are some of the standard metrics of `@prometheus-io/client`. ' +
     "The delay of the event loop is the lateness of the store's ticks since the last scrape.";
@@ -56,10 +48,21 @@ export function metricsPage(): string {
   return [intro, ...sections, process].join('\n');
 }
 
+interface Described {
+  readonly name: string;
+  readonly kind: string;
+  readonly label?: string | undefined;
+  readonly help: string;
+}
+
 /** Pads the columns as the formatter does. */
-function table(rows: readonly (readonly string[])[]): string {
-  const all = [['Metric', 'Type', 'Description'], ...rows];
-  const widths = [0, 1, 2].map((column) => Math.max(...all.map((row) => row[column]?.length ?? 0)));
+function table(metrics: readonly Described[]): string {
+  const rows = metrics.map(({ name, kind, label, help }) => [
+    label === undefined ? `\`${name}\`` : `\`${name}{${label}}\``,
+    kind === 'histogram' ? `Histogram. ${help}` : help,
+  ]);
+  const all = [['Metric', 'Description'], ...rows];
+  const widths = [0, 1].map((column) => Math.max(...all.map((row) => row[column]?.length ?? 0)));
   const [head = '', ...lines] = all.map((row) => {
     return `| ${row.map((cell, column) => cell.padEnd(widths[column] as number)).join(' | ')} |\n`;
   });
