@@ -2,7 +2,7 @@ import { assert } from './assert.ts';
 import { viewOf } from './byte-view.ts';
 import { EMPTY_BYTES, utf8Decode, utf8EncodeInto } from './bytes.ts';
 import { DecodeError } from './errors.ts';
-import { putU32, putU53, u32At } from './integers.ts';
+import { putU32, putU53, u32At, u53At } from './integers.ts';
 
 /**
  * Little-endian binary writer and reader for data-path messages and stored records. The writer grows as
@@ -12,7 +12,6 @@ import { putU32, putU53, u32At } from './integers.ts';
  * The reader's error messages can become part of the controller's apply results, so they must stay stable.
  */
 
-const TWO_32 = 0x1_0000_0000;
 /** Scratch space for float conversion, the only one that needs a `DataView`. */
 const floatView = viewOf(new Uint8Array(8));
 
@@ -184,7 +183,7 @@ export class Reader {
     const at = this.#take(8);
     const high = u32At(this.bytes, at + 4);
     if (high > 0x1f_ffff) throw new DecodeError(`the number at offset ${at} is above 2^53-1`, { at });
-    return high * TWO_32 + u32At(this.bytes, at);
+    return u53At(this.bytes, at);
   }
 
   f64(): number {

@@ -33,9 +33,17 @@ export function putU53(bytes: Uint8Array, at: number, value: number): void {
   putU32(bytes, at + 4, Math.floor(value / TWO_32));
 }
 
+/**
+ * Unoptimized code returns any product with 2^32 as a boxed number, even 0. Each field that received such an index or term
+ * would change its representation, and V8 would discard the code that it has compiled for the former one.
+ */
+function fromHalves(high: number, low: number): number {
+  return high === 0 ? low : high * TWO_32 + low;
+}
+
 /** Reads eight bytes without a range check. */
 export function u53At(bytes: Uint8Array, at: number): number {
-  return u32At(bytes, at) + u32At(bytes, at + 4) * TWO_32;
+  return fromHalves(u32At(bytes, at + 4), u32At(bytes, at));
 }
 
 /** Reads a big-endian u32, the byte order in which keys sort numerically. */
@@ -51,7 +59,7 @@ export function u32BigAt(bytes: Uint8Array, at: number): number {
 
 /** Reads eight bytes without a range check; for internal keys only. */
 export function u64BigAt(bytes: Uint8Array, at: number): number {
-  return u32BigAt(bytes, at) * TWO_32 + u32BigAt(bytes, at + 4);
+  return fromHalves(u32BigAt(bytes, at), u32BigAt(bytes, at + 4));
 }
 
 export function putU32Big(bytes: Uint8Array, at: number, value: number): void {

@@ -1,5 +1,6 @@
+import { u32At } from '@flotilla/base';
 import { ENTRY_BYTES_MAX, Flag, limits, SESSION_BYTES } from '@flotilla/wire';
-import { getU16, getU32, isU53 } from '../records/fields.ts';
+import { getU16, isU53 } from '../records/fields.ts';
 
 const COMMAND_HEAD_BYTES = 12;
 
@@ -23,14 +24,14 @@ export function isWellFormedBatch(entry: Uint8Array, bodyAt: number, count: numb
     }
     if ((flags & Flag.ifValue) !== 0) {
       if (at + 4 > end) return false;
-      at += 4 + getU32(entry, at);
+      at += 4 + u32At(entry, at);
     }
     if ((flags & Flag.ttl) !== 0) {
       if (!isU53(entry, at)) return false;
       at += 8;
     }
     if (at + 4 > end) return false;
-    at += 4 + getU32(entry, at);
+    at += 4 + u32At(entry, at);
   }
   return at === end;
 }

@@ -1,4 +1,4 @@
-import { compareBytes, EMPTY_BYTES, unreachable } from '@flotilla/base';
+import { compareBytes, EMPTY_BYTES, putU32, unreachable } from '@flotilla/base';
 import { type StateStore, scanPage } from '@flotilla/ports';
 import {
   addDecimals,
@@ -15,7 +15,7 @@ import {
 } from '@flotilla/wire';
 import { supports } from '@flotilla/wire/internal/versions';
 import type { LockTable } from '../locks/lock-table.ts';
-import { setU16, setU32 } from '../records/fields.ts';
+import { setU16 } from '../records/fields.ts';
 import { keyUnder, kindPrefixEnd } from '../records/keys.ts';
 import { isExpired, recordExpiresAt } from '../records/record-format.ts';
 import type { RecordTable } from '../records/record-table.ts';
@@ -242,7 +242,7 @@ export class Executor {
     }
     this.work += bytes;
     const extra = new Uint8Array(6 + next.length);
-    setU32(extra, 0, live);
+    putU32(extra, 0, live);
     setU16(extra, 4, next.length);
     extra.set(next, 6);
     this.#setOutcome(Status.rangeDeleted, shard.revision, extra);

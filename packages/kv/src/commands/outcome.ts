@@ -1,5 +1,5 @@
 import type { Writer } from '@flotilla/base';
-import { assert, EMPTY_BYTES, unreachable } from '@flotilla/base';
+import { assert, EMPTY_BYTES, putU32, unreachable } from '@flotilla/base';
 import {
   Status,
   type TransactionFailure,
@@ -8,7 +8,7 @@ import {
   writeOk,
   writeStatus,
 } from '@flotilla/wire';
-import { setU16, setU32 } from '../records/fields.ts';
+import { setU16 } from '../records/fields.ts';
 
 /**
  * The results of executed commands, which session rows store. `extra` is the new value for an increment,
@@ -53,7 +53,7 @@ export function failedTransaction(
   extra.set(current, FAILURE_BYTES);
   extra[0] = reason;
   setU16(extra, 1, shard);
-  setU32(extra, 3, index);
+  putU32(extra, 3, index);
   return { status: Status.transactionFailed, version: number, extra };
 }
 

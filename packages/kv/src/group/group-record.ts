@@ -1,4 +1,4 @@
-import { NewerFormatError, Reader, Writer } from '@flotilla/base';
+import { NewerFormatError, Reader, u53At, Writer } from '@flotilla/base';
 import type { StateStore } from '@flotilla/ports';
 import {
   ENTRY_FORMAT,
@@ -7,7 +7,6 @@ import {
   type WatchPolicy,
   writeWatchPolicy,
 } from '@flotilla/wire';
-import { getU53 } from '../records/fields.ts';
 import { GROUP_SHARD, GroupKind, type KeySpace } from '../records/keys.ts';
 import type { Shard } from '../shards/shard.ts';
 
@@ -53,7 +52,7 @@ export class GroupRecord {
       );
     }
     this.format = format;
-    this.time = stored === undefined ? 0 : getU53(stored, 1);
+    this.time = stored === undefined ? 0 : u53At(stored, 1);
     const hasPolicy = stored !== undefined && stored.length > RECORD_BYTES;
     this.watchPolicy = hasPolicy ? readWatchPolicy(new Reader(stored, RECORD_BYTES)) : undefined;
     this.#storedPolicy = this.watchPolicy;

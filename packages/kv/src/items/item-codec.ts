@@ -1,7 +1,6 @@
-import { EMPTY_BYTES } from '@flotilla/base';
+import { EMPTY_BYTES, putU32, u32At, u53At } from '@flotilla/base';
 import type { Hasher } from '@flotilla/ports';
 import { type DigestSum, ItemKind, type LiveItemKind } from '@flotilla/wire';
-import { getU32, getU53, setU32 } from '../records/fields.ts';
 
 /**
  * A shard consists of items: records, session rows and system items. Each has a name, and stored bytes that contain the
@@ -17,16 +16,16 @@ import { getU32, getU53, setU32 } from '../records/fields.ts';
 export const HASH_BYTES = 8;
 
 export function itemRevision(kind: LiveItemKind, stored: Uint8Array): number {
-  if (kind === ItemKind.record) return getU53(stored, 1);
-  return getU53(stored, kind === ItemKind.row ? 8 : 0);
+  if (kind === ItemKind.record) return u53At(stored, 1);
+  return u53At(stored, kind === ItemKind.row ? 8 : 0);
 }
 
 export function storedHashHi(stored: Uint8Array): number {
-  return getU32(stored, stored.length - HASH_BYTES + 4);
+  return u32At(stored, stored.length - HASH_BYTES + 4);
 }
 
 export function storedHashLo(stored: Uint8Array): number {
-  return getU32(stored, stored.length - HASH_BYTES);
+  return u32At(stored, stored.length - HASH_BYTES);
 }
 
 export function addStoredHash(sum: DigestSum, stored: Uint8Array): void {
@@ -44,8 +43,8 @@ export function sealItem(hasher: Hasher, item: Uint8Array, nameBytes: number): U
     lastSealed.hashed = item.subarray(0, hashAt);
   }
   hasher.hash(lastSealed.hashed);
-  setU32(item, hashAt, hasher.low);
-  setU32(item, hashAt + 4, hasher.high);
+  putU32(item, hashAt, hasher.low);
+  putU32(item, hashAt + 4, hasher.high);
   return item.subarray(nameBytes);
 }
 

@@ -1,9 +1,9 @@
-import { assert, Scratch } from '@flotilla/base';
+import { assert, putU32, Scratch, u32At } from '@flotilla/base';
 import type { StateStore } from '@flotilla/ports';
 import { ItemKind, type LiveItemKind, limits } from '@flotilla/wire';
 import { itemRevision } from '../items/item-codec.ts';
 import type { ItemHandle } from '../items/item-handle.ts';
-import { getOrdered, getU32, setOrdered, setU32 } from '../records/fields.ts';
+import { getOrdered, setOrdered } from '../records/fields.ts';
 import { kindPrefixEnd } from '../records/keys.ts';
 import type { OpenExport } from '../shards/shard.ts';
 
@@ -55,7 +55,7 @@ type Visit = (revision: number, weight: number, key: Uint8Array) => boolean;
 
 /** What a stored entry adds to the size of its index. */
 export function changeWeight(value: Uint8Array): number {
-  return CHANGE_BYTES + getU32(value, 0);
+  return CHANGE_BYTES + u32At(value, 0);
 }
 
 /**
@@ -92,7 +92,7 @@ export class ChangeIndex {
     }
     const entry = this.#scratch.take(length + VALUE_BYTES);
     this.#writeKey(entry, open, revision, kind, name);
-    setU32(entry, length, bytes);
+    putU32(entry, length, bytes);
     this.#store.put(entry.subarray(0, length), entry.subarray(length));
     addWeight(open, revision, CHANGE_BYTES + bytes);
   }

@@ -3,7 +3,7 @@
  * `DataView` per item would cost more than processing the item.
  */
 
-const TWO_32 = 0x1_0000_0000;
+import { u32At } from '@flotilla/base';
 
 export function getU16(bytes: Uint8Array, at: number): number {
   return (bytes[at] as number) | ((bytes[at + 1] as number) << 8);
@@ -14,38 +14,11 @@ export function setU16(bytes: Uint8Array, at: number, value: number): void {
   bytes[at + 1] = value >>> 8;
 }
 
-export function getU32(bytes: Uint8Array, at: number): number {
-  return (
-    ((bytes[at] as number) |
-      ((bytes[at + 1] as number) << 8) |
-      ((bytes[at + 2] as number) << 16) |
-      ((bytes[at + 3] as number) << 24)) >>>
-    0
-  );
-}
-
-export function setU32(bytes: Uint8Array, at: number, value: number): void {
-  bytes[at] = value;
-  bytes[at + 1] = value >>> 8;
-  bytes[at + 2] = value >>> 16;
-  bytes[at + 3] = value >>> 24;
-}
-
-/** Reads a non-negative safe integer from eight bytes. */
-export function getU53(bytes: Uint8Array, at: number): number {
-  return getU32(bytes, at + 4) * TWO_32 + getU32(bytes, at);
-}
-
 const TOP_OF_U53 = 0x1f_ffff;
 
 /** Returns whether eight bytes are available at `at` and hold a safe integer. */
 export function isU53(bytes: Uint8Array, at: number): boolean {
-  return at + 8 <= bytes.length && getU32(bytes, at + 4) <= TOP_OF_U53;
-}
-
-export function setU53(bytes: Uint8Array, at: number, value: number): void {
-  setU32(bytes, at, value >>> 0);
-  setU32(bytes, at + 4, Math.floor(value / TWO_32));
+  return at + 8 <= bytes.length && u32At(bytes, at + 4) <= TOP_OF_U53;
 }
 
 /** Reads an eight-byte big-endian integer, whose byte order matches its numeric order. */

@@ -1,8 +1,8 @@
-import { assert, Scratch } from '@flotilla/base';
+import { assert, putU53, Scratch, u32At, u53At } from '@flotilla/base';
 import type { Hasher } from '@flotilla/ports';
 import { ItemKind, limits } from '@flotilla/wire';
 import { HASH_BYTES, itemRevision, sealItem } from '../items/item-codec.ts';
-import { getU32, getU53, isU53, setU53 } from './fields.ts';
+import { isU53 } from './fields.ts';
 
 /** Stored record: flags u8 · version u53 · createVersion u53 · [expiresAt u53] · value · item hash u64. See `stub` for a cold one. */
 const HAS_EXPIRY = 1;
@@ -17,7 +17,7 @@ export const RECORD_OVERHEAD_BYTES_MAX: number = RECORD_BYTES_MIN + 8;
 /** An empty record that has expired at any log time. It is not valid in storage. */
 export const EXPIRED_RECORD: Uint8Array = new Uint8Array(RECORD_OVERHEAD_BYTES_MAX);
 EXPIRED_RECORD[0] = HAS_EXPIRY;
-setU53(EXPIRED_RECORD, EXPIRES_AT, 1);
+putU53(EXPIRED_RECORD, EXPIRES_AT, 1);
 
 const itemScratch = new Scratch();
 
@@ -36,9 +36,9 @@ export function encodeRecord(
   const item = itemScratch.take(begin + head.length + tail.length + HASH_BYTES);
   item.set(key, 0);
   item[keyLength] = expiresAt === 0 ? 0 : HAS_EXPIRY;
-  setU53(item, keyLength + 1, version);
-  setU53(item, keyLength + 9, createVersion);
-  if (expiresAt !== 0) setU53(item, keyLength + EXPIRES_AT, expiresAt);
+  putU53(item, keyLength + 1, version);
+  putU53(item, keyLength + 9, createVersion);
+  if (expiresAt !== 0) putU53(item, keyLength + EXPIRES_AT, expiresAt);
   if (head.length > 0) item.set(head, begin);
   item.set(tail, begin + head.length);
   return sealItem(hasher, item, keyLength);
@@ -49,18 +49,18 @@ export function recordVersion(record: Uint8Array): number {
 }
 
 export function recordCreateVersion(record: Uint8Array): number {
-  return getU53(record, 9);
+  return u53At(record, 9);
 }
 
 /** Returns the expiry time of a record, or 0 if it does not expire. */
 export function recordExpiresAt(record: Uint8Array): number {
-  return ((record[0] as number) & HAS_EXPIRY) === 0 ? 0 : getU53(record, EXPIRES_AT);
+  return ((record[0] as number) & HAS_EXPIRY) === 0 ? 0 : u53At(record, EXPIRES_AT);
 }
 
 /** Copies a record that expires, with another expiry time. The copy's hash is wrong, so it must not be stored. */
 export function withExpiry(record: Uint8Array, expiresAt: number): Uint8Array {
   const copy = new Uint8Array(record);
-  setU53(copy, EXPIRES_AT, expiresAt);
+  putU53(copy, EXPIRES_AT, expiresAt);
   return copy;
 }
 
@@ -88,7 +88,7 @@ export function recordValue(record: Uint8Array): Uint8Array {
 
 /** The length of the value, whether it is local or cold. */
 export function recordValueBytes(record: Uint8Array): number {
-  if (isCold(record)) return getU32(record, valueAt(record));
+  if (isCold(record)) return u32At(record, valueAt(record));
   return record.length - HASH_BYTES - valueAt(record);
 }
 

@@ -1,8 +1,7 @@
-import { commonPrefixBytes, keyAfter, Scratch, Writer } from '@flotilla/base';
+import { commonPrefixBytes, keyAfter, Scratch, u32At, Writer } from '@flotilla/base';
 import { type ScanOptions, VALUE_HEAD_BYTES } from '@flotilla/ports';
 import { limits, type Read } from '@flotilla/wire';
 import { returnsValues, type ScanSteps } from '../commands/shard-reads.ts';
-import { getU32 } from '../records/fields.ts';
 import { kindPrefixEnd } from '../records/keys.ts';
 import { recordValueBytes } from '../records/record-format.ts';
 import type { Shard } from '../shards/shard.ts';
@@ -125,10 +124,10 @@ export class MergedScan {
       if (source === undefined) return false;
       const { bytes } = this.#buffer;
       const keyAt = source.at + ITEM_HEAD_BYTES;
-      const recordAt = keyAt + getU32(bytes, source.at);
-      const end = recordAt + getU32(bytes, source.at + 4);
+      const recordAt = keyAt + u32At(bytes, source.at);
+      const end = recordAt + u32At(bytes, source.at + 4);
       const name = bytes.subarray(keyAt + this.#nameAt, recordAt);
-      if (!page.add(source.shard, name, bytes.subarray(recordAt, end), getU32(bytes, source.at + 8)))
+      if (!page.add(source.shard, name, bytes.subarray(recordAt, end), u32At(bytes, source.at + 8)))
         return false;
       source.at = end;
       source.merged++;
@@ -196,8 +195,8 @@ export class MergedScan {
 
   #isBefore(left: Source, right: Source): boolean {
     const { bytes } = this.#buffer;
-    const leftBytes = getU32(bytes, left.at);
-    const rightBytes = getU32(bytes, right.at);
+    const leftBytes = u32At(bytes, left.at);
+    const rightBytes = u32At(bytes, right.at);
     const leftAt = left.at + ITEM_HEAD_BYTES;
     const rightAt = right.at + ITEM_HEAD_BYTES;
     const shorter = Math.min(leftBytes, rightBytes);
@@ -235,5 +234,5 @@ function bound(scratch: Scratch, head: Uint8Array, name: Uint8Array): Uint8Array
 
 function keyOf(buffer: Writer, item: number): Uint8Array {
   const at = item + ITEM_HEAD_BYTES;
-  return buffer.bytes.subarray(at, at + getU32(buffer.bytes, item));
+  return buffer.bytes.subarray(at, at + u32At(buffer.bytes, item));
 }

@@ -1,6 +1,5 @@
-import { compareBytes, EMPTY_BYTES } from '@flotilla/base';
+import { compareBytes, EMPTY_BYTES, putU32, u32At } from '@flotilla/base';
 import { VALUE_HEAD_BYTES } from '@flotilla/ports';
-import { getU32, setU32 } from '../records/fields.ts';
 import type { Shard } from '../shards/shard.ts';
 
 /** Of a larger record, a chunk holds only the head. */
@@ -54,17 +53,17 @@ export class RangeChunk {
   /** The name of an item, valid until the chunk changes. */
   name(index: number): Uint8Array {
     const at = this.#offsets[index] as number;
-    return this.#bytes.subarray(at + NAME_AT, at + NAME_AT + getU32(this.#bytes, at));
+    return this.#bytes.subarray(at + NAME_AT, at + NAME_AT + u32At(this.#bytes, at));
   }
 
   /** The stored record or its head, valid until the chunk changes. */
   record(index: number): Uint8Array {
     const at = this.#offsets[index] as number;
-    return this.#bytes.subarray(at + NAME_AT + getU32(this.#bytes, at), at + this.#itemBytes(at));
+    return this.#bytes.subarray(at + NAME_AT + u32At(this.#bytes, at), at + this.#itemBytes(at));
   }
 
   storedBytes(index: number): number {
-    return getU32(this.#bytes, (this.#offsets[index] as number) + 4);
+    return u32At(this.#bytes, (this.#offsets[index] as number) + 4);
   }
 
   /** Returns the index of the first item that is not below `name`. */
@@ -125,8 +124,8 @@ export class RangeChunk {
     if (this.#end + size > this.#bytes.length)
       this.#repack(this.#bytes, Math.ceil(GROWTH * (this.liveBytes + size)));
     const at = this.#end;
-    setU32(this.#bytes, at, name.length);
-    setU32(this.#bytes, at + 4, stored.length);
+    putU32(this.#bytes, at, name.length);
+    putU32(this.#bytes, at + 4, stored.length);
     this.#bytes.set(name, at + NAME_AT);
     this.#writeRecord(at + NAME_AT + name.length, stored);
     this.#end += size;
@@ -159,13 +158,13 @@ export class RangeChunk {
   }
 
   #itemBytes(at: number): number {
-    return NAME_AT + getU32(this.#bytes, at) + heldBytes(getU32(this.#bytes, at + 4));
+    return NAME_AT + u32At(this.#bytes, at) + heldBytes(u32At(this.#bytes, at + 4));
   }
 
   #compare(index: number, name: Uint8Array): number {
     const bytes = this.#bytes;
     const at = this.#offsets[index] as number;
-    const length = getU32(bytes, at);
+    const length = u32At(bytes, at);
     const shorter = Math.min(length, name.length);
     for (let byte = 0; byte < shorter; byte++) {
       const difference = (bytes[at + NAME_AT + byte] as number) - (name[byte] as number);

@@ -1,10 +1,10 @@
-import { assert, EMPTY_BYTES, type Scratch } from '@flotilla/base';
+import { assert, EMPTY_BYTES, putU53, type Scratch, u53At } from '@flotilla/base';
 import type { Hasher } from '@flotilla/ports';
 import { ItemKind, SESSION_BYTES, sessionLimits, sessionOpenedAt } from '@flotilla/wire';
 import { isStoredStatus, type Outcome, toStoredStatus } from '../commands/outcome.ts';
 import { HASH_BYTES, itemRevision, sealItem } from '../items/item-codec.ts';
 import { ItemHandle } from '../items/item-handle.ts';
-import { getU16, getU53, isU53, setU16, setU53 } from '../records/fields.ts';
+import { getU16, isU53, setU16 } from '../records/fields.ts';
 import type { Shard } from '../shards/shard.ts';
 import { StoredResults } from './stored-results.ts';
 
@@ -26,7 +26,7 @@ const ROW_MEMORY_BYTES = 400;
 const CLOSED_FLOOR = Number.MAX_SAFE_INTEGER;
 
 export function isClosedRow(stored: Uint8Array): boolean {
-  return getU53(stored, 0) === CLOSED_FLOOR;
+  return u53At(stored, 0) === CLOSED_FLOOR;
 }
 
 export function rowDueAt(session: Uint8Array): number {
@@ -93,8 +93,8 @@ export class SessionRow {
       SESSION_BYTES + HEAD_BYTES + count * RESULT_BYTES + 2 * extraCount + extraBytes + HASH_BYTES;
     const item = scratch.take(length);
     item.set(this.session, 0);
-    setU53(item, SESSION_BYTES, this.floor);
-    setU53(item, SESSION_BYTES + 8, this.revision);
+    putU53(item, SESSION_BYTES, this.floor);
+    putU53(item, SESSION_BYTES + 8, this.revision);
     let end = SESSION_BYTES + HEAD_BYTES;
     for (let index = 0; index < count; index++) end = this.#encodeResult(item, end, index);
     return sealItem(hasher, item, SESSION_BYTES);
@@ -104,7 +104,7 @@ export class SessionRow {
     const { status, version, extra } = this.#results.outcomeAt(index);
     setU16(item, at, this.#results.seqAt(index) - this.floor);
     item[at + 2] = extra.length > 0 ? status | HAS_EXTRA : status;
-    setU53(item, at + 3, version);
+    putU53(item, at + 3, version);
     if (extra.length === 0) return at + RESULT_BYTES;
     setU16(item, at + RESULT_BYTES, extra.length);
     item.set(extra, at + RESULT_BYTES + 2);
@@ -115,13 +115,13 @@ export class SessionRow {
   decode(stored: Uint8Array): void {
     const end = stored.length - HASH_BYTES;
     assert(end >= HEAD_BYTES, () => `stored session row is too short: ${stored.length} bytes`);
-    this.floor = getU53(stored, 0);
+    this.floor = u53At(stored, 0);
     this.revision = itemRevision(ItemKind.row, stored);
     let at = HEAD_BYTES;
     while (at < end) {
       const seq = this.floor + getU16(stored, at);
       const status = stored[at + 2] as number;
-      const version = getU53(stored, at + 3);
+      const version = u53At(stored, at + 3);
       at += RESULT_BYTES;
       let extra = EMPTY_BYTES;
       if ((status & HAS_EXTRA) !== 0) {

@@ -1,11 +1,10 @@
-import { must, Prng, Scratch, Xxh64 } from '@flotilla/base';
+import { must, Prng, Scratch, u53At, Xxh64 } from '@flotilla/base';
 import { MemoryStore } from '@flotilla/ports/testing';
 import { SESSION_BYTES, Status } from '@flotilla/wire';
 import { describe, expect, test, vi } from 'vitest';
 import { emptyOutcome, type Outcome } from '../commands/outcome.ts';
 import { ItemWriter } from '../items/item-writer.ts';
 import { ChangeIndex } from '../moves/change-index.ts';
-import { getU53 } from '../records/fields.ts';
 import { KeySpace } from '../records/keys.ts';
 import { Shard } from '../shards/shard.ts';
 import { PREFIX, sessionOf } from '../testing/rig.ts';
@@ -196,7 +195,7 @@ describe('a session row', () => {
     one.storeResult(5, 0, 17, ok(17));
     one.storeResult(3, 0, 23, ok(23));
     const bytes = one.encode(new Xxh64(), new Scratch());
-    expect(getU53(bytes, 8)).toBe(23);
+    expect(u53At(bytes, 8)).toBe(23);
     const read = row(shard);
     read.decode(bytes);
     expect(read.revision).toBe(23);

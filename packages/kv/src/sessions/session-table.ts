@@ -1,8 +1,7 @@
-import { assert, equalBytes, Scratch } from '@flotilla/base';
+import { assert, equalBytes, Scratch, u32At } from '@flotilla/base';
 import type { Hasher, StateStore } from '@flotilla/ports';
 import type { ItemHandle } from '../items/item-handle.ts';
 import type { ItemWriter } from '../items/item-writer.ts';
-import { getU32 } from '../records/fields.ts';
 import { keyUnder } from '../records/keys.ts';
 import type { Shard } from '../shards/shard.ts';
 import { rowDueAt, SessionRow } from './session-row.ts';
@@ -151,8 +150,8 @@ function isRowOf(row: SessionRow, shard: Shard, session: Uint8Array): boolean {
 
 /** Hashes a session ID for slot selection. Computed once per entry. */
 export function mixSession(session: Uint8Array): number {
-  let mix = getU32(session, 0);
-  for (let at = 4; at < 16; at += 4) mix = Math.imul(mix ^ (mix >>> 15), 0x2c1b3c6d) ^ getU32(session, at);
+  let mix = u32At(session, 0);
+  for (let at = 4; at < 16; at += 4) mix = Math.imul(mix ^ (mix >>> 15), 0x2c1b3c6d) ^ u32At(session, at);
   mix = Math.imul(mix ^ (mix >>> 12), 0x297a2d39);
   return mix ^ (mix >>> 15);
 }

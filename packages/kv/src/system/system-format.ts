@@ -1,8 +1,8 @@
-import { Scratch } from '@flotilla/base';
+import { putU53, Scratch } from '@flotilla/base';
 import type { Hasher } from '@flotilla/ports';
 import { ItemKind } from '@flotilla/wire';
 import { HASH_BYTES, itemRevision, sealItem } from '../items/item-codec.ts';
-import { isU53, setU53 } from '../records/fields.ts';
+import { isU53 } from '../records/fields.ts';
 
 /**
  * System items hold the state of sessions, transactions, watches, locks, journals, restores, splits and tiering. Like records, they belong to a shard: they
@@ -47,7 +47,7 @@ export function encodeSystemItem(
 ): Uint8Array {
   const item = itemScratch.take(name.length + PAYLOAD_AT + payload.length + HASH_BYTES);
   item.set(name);
-  setU53(item, name.length, revision);
+  putU53(item, name.length, revision);
   item.set(payload, name.length + PAYLOAD_AT);
   return sealItem(hasher, item, name.length);
 }

@@ -1,6 +1,6 @@
-import { concatBytes, Reader, Xxh64 } from '@flotilla/base';
+import { concatBytes, Reader, u32At, u53At, Xxh64 } from '@flotilla/base';
 import { type Delta, DigestSum, ItemKind, openDelta, openPage, type Page } from '@flotilla/wire';
-import { getOrdered, getU32, getU53 } from '../records/fields.ts';
+import { getOrdered } from '../records/fields.ts';
 import { Kind } from '../records/keys.ts';
 import type { KvRig } from './rig.ts';
 
@@ -58,7 +58,7 @@ export function digestsOf(rig: KvRig, shard: number): unknown {
 
 /** Revision of a stored record or row. */
 export function revisionOf(kind: number, stored: Uint8Array): number {
-  return getU53(stored, kind === ItemKind.record ? 1 : 8);
+  return u53At(stored, kind === ItemKind.record ? 1 : 8);
 }
 
 export interface IndexEntry {
@@ -79,7 +79,7 @@ export function changeIndexOf(rig: KvRig, shard: number, begunAt: number): Index
     return {
       revision: getOrdered(name, 0),
       item: itemText(name[8] as number, name.subarray(9)),
-      weight: 64 + getU32(value, 0),
+      weight: 64 + u32At(value, 0),
     };
   });
 }

@@ -1,5 +1,4 @@
-import { EMPTY_BYTES, Writer } from '@flotilla/base';
-import { getU53 } from '../records/fields.ts';
+import { EMPTY_BYTES, u53At, Writer } from '@flotilla/base';
 import type { Shard } from '../shards/shard.ts';
 import { SystemItemType } from '../system/system-format.ts';
 import type { SystemItems } from '../system/system-items.ts';
@@ -21,8 +20,8 @@ const SAMPLE_BYTES = 16;
 function samplesOf(items: SystemItems, shard: Shard): Sample[] {
   const payload = items.get(shard, SystemItemType.ages, EMPTY_BYTES) ?? EMPTY_BYTES;
   return Array.from({ length: Math.floor(payload.length / SAMPLE_BYTES) }, (_, at) => ({
-    time: getU53(payload, at * SAMPLE_BYTES),
-    revision: getU53(payload, at * SAMPLE_BYTES + 8),
+    time: u53At(payload, at * SAMPLE_BYTES),
+    revision: u53At(payload, at * SAMPLE_BYTES + 8),
   }));
 }
 

@@ -1,8 +1,7 @@
-import { assert, EMPTY_BYTES, equalBytes, type Writer } from '@flotilla/base';
+import { assert, EMPTY_BYTES, equalBytes, putU32, u32At, type Writer } from '@flotilla/base';
 import type { Hasher } from '@flotilla/ports';
 import { type Digest, limits, OBJECT_ID_BYTES } from '@flotilla/wire';
 import { HASH_BYTES, matchesHash, storedHashHi, storedHashLo } from '../items/item-codec.ts';
-import { getU32, setU32 } from '../records/fields.ts';
 import {
   encodeRecord,
   IS_COLD,
@@ -76,15 +75,15 @@ export function encodeStub(
   item.set(key);
   stub.set(record.subarray(0, at));
   stub[0] = flags;
-  setU32(stub, at, recordValueBytes(record));
-  setU32(stub, at + OFFSET_AT, offset);
+  putU32(stub, at, recordValueBytes(record));
+  putU32(stub, at + OFFSET_AT, offset);
   stub.set(Uint8Array.fromHex(object), at + OBJECT_AT);
-  if (compressedLength !== undefined) setU32(stub, at + COMPRESSED_LENGTH_AT, compressedLength);
+  if (compressedLength !== undefined) putU32(stub, at + COMPRESSED_LENGTH_AT, compressedLength);
   stub.set(record.subarray(record.length - HASH_BYTES), at + stubBytes(flags));
   const checksumAt = item.length - 2 * HASH_BYTES;
   const { hi, lo } = checksumOf(hasher, item);
-  setU32(item, checksumAt, lo);
-  setU32(item, checksumAt + 4, hi);
+  putU32(item, checksumAt, lo);
+  putU32(item, checksumAt + 4, hi);
   return stub;
 }
 
@@ -112,9 +111,9 @@ export function coldValueOf(key: Uint8Array, stub: Uint8Array): ColdValue {
   return {
     key: new Uint8Array(key),
     object: objectIdOf(stub.subarray(at + OBJECT_AT, at + OBJECT_AT + OBJECT_ID_BYTES)),
-    offset: getU32(stub, at + OFFSET_AT),
+    offset: u32At(stub, at + OFFSET_AT),
     length: recordValueBytes(stub),
-    compressedLength: isCompressed(stub) ? getU32(stub, at + COMPRESSED_LENGTH_AT) : undefined,
+    compressedLength: isCompressed(stub) ? u32At(stub, at + COMPRESSED_LENGTH_AT) : undefined,
     hash: itemHashOf(stub),
     stub: new Uint8Array(stub),
   };

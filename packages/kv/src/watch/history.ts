@@ -1,6 +1,6 @@
-import { Reader, Scratch } from '@flotilla/base';
+import { putU32, putU53, Reader, Scratch } from '@flotilla/base';
 import { eventWeight, type ShardEvent } from '@flotilla/wire';
-import { getOrdered, getU16, setOrdered, setU16, setU32, setU53 } from '../records/fields.ts';
+import { getOrdered, getU16, setOrdered, setU16 } from '../records/fields.ts';
 import { SystemItemType } from '../system/system-format.ts';
 import { placeholderOf } from '../tiering/stub.ts';
 import type { WatchedShard } from './watched-shard.ts';
@@ -90,9 +90,9 @@ export class History {
     const keyEnd = KEY_AT + key.length;
     const valueAt = previous === undefined ? keyEnd : keyEnd + 4 + previous.length;
     const payload = payloadScratch.take(valueAt + value.length);
-    setU53(payload, 0, time);
+    putU53(payload, 0, time);
     setEventOffset(payload, offset);
-    setU53(payload, 16, createVersion);
+    putU53(payload, 16, createVersion);
     setU16(
       payload,
       24,
@@ -100,7 +100,7 @@ export class History {
     );
     payload.set(key, KEY_AT);
     if (previous !== undefined) {
-      setU32(payload, keyEnd, previous.length);
+      putU32(payload, keyEnd, previous.length);
       payload.set(previous, keyEnd + 4);
     }
     payload.set(value, valueAt);
@@ -175,7 +175,7 @@ export function eventEnd(payload: Uint8Array): number {
 }
 
 export function setEventOffset(payload: Uint8Array, offset: number): void {
-  setU53(payload, OFFSET_AT, offset);
+  putU53(payload, OFFSET_AT, offset);
 }
 
 /** Returns the user in the ID of an event. */

@@ -1,4 +1,4 @@
-import { EMPTY_BYTES, type RaftId, Reader, Writer } from '@flotilla/base';
+import { EMPTY_BYTES, type RaftId, u53At, Writer } from '@flotilla/base';
 import { TickLease } from './tick-lease.ts';
 
 /**
@@ -99,9 +99,6 @@ export function encodeRound(round: number): Uint8Array {
 
 /** Returns 0 if the context holds no valid round. */
 export function decodeRound(context: Uint8Array): number {
-  if (context.length !== 8) return 0;
-  const from = new Reader(context);
-  const low = from.u32();
-  const high = from.u32();
-  return high > 0x1f_ffff ? 0 : high * 0x1_0000_0000 + low;
+  const round = context.length === 8 ? u53At(context, 0) : 0;
+  return Number.isSafeInteger(round) ? round : 0;
 }
