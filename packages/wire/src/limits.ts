@@ -2,7 +2,7 @@ import { assert } from '@flotilla/base';
 
 /**
  * Fixed limits of the wire and entry formats. Apply depends on them, so changing one requires a new format
- * number and a decision record.
+ * number.
  */
 export const limits = {
   keyBytes: 1024,

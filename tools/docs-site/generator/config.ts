@@ -21,7 +21,7 @@ function wordsOf(text: string): string[] {
  * An error code leads to the table of errors first, however many guides mention it.
  */
 function weightOf(url: string, term: string, section?: Record<string, unknown>): number {
-  const isForUsers = /^\/(?:docs\/(?!decisions\/|internals\/)|examples\/|#)/.test(url);
+  const isForUsers = /^\/(?:docs\/(?!internals\/)|examples\/|#)/.test(url);
   if (!isForUsers) return 0.05;
   if (url.includes('/errors.html') && term.startsWith('flotilla_')) return 10;
   if (url.startsWith('/docs/reference/')) return 0.6;

@@ -39,7 +39,7 @@ export interface BackupSummary extends StateSummary {
 }
 
 export interface RecoveryOptions extends ProgressOptions {
-  /** Restores this backup file instead. Prefer `restoreRaft`, because an undefined value here selects a recovery. */
+  /** Restores this backup file instead. */
   readonly from?: string;
   /** Verifies and describes the state, and changes no data. */
   readonly dryRun?: boolean | undefined;

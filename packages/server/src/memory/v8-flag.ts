@@ -10,7 +10,7 @@ export function hasCollectionFlag(v8Version: string): boolean {
 }
 
 /**
- * Otherwise V8 runs a full collection after every 64 MiB of buffers, even if most were freed (decision 42). A small
+ * Otherwise V8 runs a full collection after every 64 MiB of buffers, even if most were freed. A small
  * container needs those collections (docs/internals/memory.md#small-containers).
  */
 export function collectLessOften(): void {
