@@ -22,8 +22,6 @@ const NOT_COMMANDS = [
   'backup file',
   'backup manifest',
   'evidence 1',
-  // The command that CONTRIBUTING.md adds.
-  'pin',
 ];
 
 /** Removed commands, which only the changelog may name. */

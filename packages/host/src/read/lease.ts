@@ -1,7 +1,7 @@
 import type { RaftId } from '@flotilla/base';
 
 /**
- * The two sides of the leader lease (see ARCHITECTURE.md). A follower promises not to vote or campaign for a
+ * The two sides of the leader lease (docs/internals/consensus.md#leases). A follower promises not to vote or campaign for a
  * fixed time. The leader measures a quorum's promises on its own clock, starting before it sent the
  * heartbeat.
  */

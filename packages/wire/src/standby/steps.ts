@@ -66,7 +66,7 @@ const name = checked(
  *   all others are open.
  * - `demoted`: a former primary, which keeps its data. An undo opens it again, and a resync empties it.
  *
- * `StandbyApplier` makes all transitions. ARCHITECTURE.md has their table, under "Roles of a standby".
+ * `StandbyApplier` makes all transitions. See docs/internals/standby.md#roles-and-claims.
  */
 const role = enumeration(['primary', 'following', 'promoting', 'opening', 'demoted']);
 export type StandbyRole = ValueOf<typeof role>;
