@@ -212,6 +212,13 @@ test('does not restore the former timer of a job that was replaced', async () =>
   expect([await payments().stats(), (await keysOf()).length]).toMatchObject([{ due: 1, delayed: 1 }, 6]);
 });
 
+test('--delete-extra plans no write to the pointer of an unchanged job', async () => {
+  const line = `${await lose()} ${PAY} --delete-extra`;
+  expect(await run(line)).toMatchObject({ code: 0 });
+  const summary = parsed((await run(`${line} --plan --json`)).out).at(-1);
+  expect(summary).toMatchObject({ existing: 6, overwritten: 0 });
+});
+
 test.each([
   ['restore', false],
   ['restore --overwrite', true],
@@ -233,7 +240,7 @@ test.each([
   await fail('fails');
   for (const id of ['retried', 'replaced']) await postpone(id, 7_200_000);
   const current = await keysOf();
-  const { out } = await run(`dump shop/ --from-backup ${dest}`);
+  const { out } = await call(['dump', 'shop/', '--from-backup', dest]);
   const line = command.replace('restore', `restore ${dest} --prefix shop/`).replace('load', 'load -');
   expect(await run(`${line} --queues`, out)).toMatchObject({ code: 0 });
   expect(await keysOf()).toEqual(resets ? copied : current);

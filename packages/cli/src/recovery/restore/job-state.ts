@@ -1,8 +1,10 @@
 import { equalBytes } from '@flotilla/base';
-import type { Db } from '@flotilla/client';
+import type { Db, SavedRecord } from '@flotilla/client';
 import { type JobKey, jobKeyOf, timerOfPointer } from '@flotilla/client/internal/queue-keys';
 
 /** A job has either a timer with its pointer, or a failure record. A copy must leave it in one state: its own, or the cluster's. */
+
+type Copied = Pick<SavedRecord, 'key' | 'value'>;
 
 async function liveTimer(database: Db, job: JobKey): Promise<Uint8Array | undefined> {
   const pointer = await database.get(job.pointer);
@@ -19,11 +21,21 @@ export async function hasOtherState(database: Db, queue: Uint8Array, key: Uint8A
   return timer !== undefined && !equalBytes(timer, key);
 }
 
+/** Whether the record is a pointer that has another value in the cluster. */
+export async function isChangedPointer(
+  database: Db,
+  queue: Uint8Array,
+  { key, value }: Copied,
+): Promise<boolean> {
+  const live = jobKeyOf(queue, key)?.kind === 'pointer' ? await database.get(key) : undefined;
+  return live !== undefined && !equalBytes(live.value, value);
+}
+
 /** Returns the keys of the job's state in the cluster that a pointer or a failure record replaces. */
 export async function replacedBy(
   database: Db,
   queue: Uint8Array,
-  { key, value }: { readonly key: Uint8Array; readonly value: Uint8Array },
+  { key, value }: Copied,
 ): Promise<Uint8Array[]> {
   const job = jobKeyOf(queue, key);
   if (job === undefined || job.kind === 'timer') return [];

@@ -1,12 +1,12 @@
 import { compareBytes, equalBytes, startsWithBytes } from '@flotilla/base';
 import { AbortedError, ConflictError, type Db, type KeyInfo, type SavedRecord } from '@flotilla/client';
 import { type ReservedKey, reservedKeyOf } from '@flotilla/client/internal/part-layout';
-import { jobKeyOf, queuePrefixOf } from '@flotilla/client/internal/queue-keys';
+import { queuePrefixOf } from '@flotilla/client/internal/queue-keys';
 import { isLockKey } from '@flotilla/wire';
 import { isMarkerRecord, skipReason } from '../../data/transfer/copy-rules.ts';
 import { leaseForImport } from '../../data/transfer/large-values.ts';
 import type { Batches } from '../source/record-sorter.ts';
-import { hasOtherState } from './job-state.ts';
+import { hasOtherState, isChangedPointer } from './job-state.ts';
 import type { QueueGuard } from './queue-guard.ts';
 import { WriteWindow } from './write-window.ts';
 
@@ -116,6 +116,20 @@ async function restoreReserved(
   return 'created';
 }
 
+/** Whether a restore without `overwrite` omits the record. */
+async function keepsLive(
+  database: Db,
+  saved: SavedRecord,
+  live: LiveRecord | undefined,
+  deleteExtra: boolean,
+): Promise<boolean> {
+  const queue = queuePrefixOf(saved.key);
+  if (queue === undefined) return live !== undefined;
+  if (live === undefined) return !deleteExtra && hasOtherState(database, queue, saved.key);
+  // `deleteExtra` deletes the current timer of a job, so it must reset the pointer too.
+  return !(deleteExtra && (await isChangedPointer(database, queue, saved)));
+}
+
 async function restoreKey(
   database: Db,
   saved: SavedRecord,
@@ -129,18 +143,7 @@ async function restoreKey(
   if (saved.expiresAt !== 0 && saved.expiresAt <= Date.now()) return 'expired';
   const reserved = reservedKeyOf(saved.key);
   if (reserved !== undefined) return restoreReserved(database, saved, reserved, options);
-  const queue = queuePrefixOf(saved.key);
-  // `deleteExtra` deletes the current timer of a job, so it must reset the pointer too.
-  const isFreed =
-    options.deleteExtra && queue !== undefined && jobKeyOf(queue, saved.key)?.kind === 'pointer';
-  if (live !== undefined && !overwrite && !isFreed) return 'existing';
-  if (
-    queue !== undefined &&
-    !overwrite &&
-    !options.deleteExtra &&
-    (await hasOtherState(database, queue, saved.key))
-  )
-    return 'existing';
+  if (!overwrite && (await keepsLive(database, saved, live, options.deleteExtra))) return 'existing';
   if (live !== undefined && (await isLiveLock(database, saved.key))) return 'locks';
   if (live !== undefined && (await isSame(database, saved, live))) return 'unchanged';
   if (!plan) await put(database, saved, live?.version ?? 0, guard);
