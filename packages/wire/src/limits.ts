@@ -12,6 +12,8 @@ export const limits = {
   batchCommands: 4096,
   scanPageRecords: 1000,
   scanPageBytes: 1_048_576,
+  /** Entries of one mapped scan: a page of 500, and one that shows whether more follow. */
+  mappedScanEntries: 501,
   /** Stored records that one read of a count examines. */
   countRecords: 4096,
   /** Shards that one merged scan may name. */

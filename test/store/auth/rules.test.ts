@@ -103,6 +103,11 @@ test('an unknown or malformed command is not logged', () => {
   expect(lastIndex()).toBe(before);
 });
 
+const mappingOf = (guard: string, recordPrefix: string) => ({
+  guard: utf8Encode(guard),
+  recordPrefix: utf8Encode(recordPrefix),
+});
+
 test.each(Object.entries(ReadKind))('read %s has a rule', (_, kind) => {
   expect(readRules[kind]).toBeDefined();
   const request = 100 + kind;
@@ -116,11 +121,27 @@ test.each(Object.entries(ReadKind))('read %s has a rule', (_, kind) => {
         key: utf8Encode(from),
         hasEnd: true,
         to: utf8Encode(`${from}z`),
+        limit: 1,
+        mapping: kind === ReadKind.scanMapped ? mappingOf('a/', 'a/') : undefined,
       });
   });
   const statuses = alice.results(request).map(({ status }) => status);
-  const ofRange = kind === ReadKind.count ? Status.counted : Status.page;
+  const ofPage = kind === ReadKind.scanMapped ? Status.mappedPage : Status.page;
+  const ofRange = kind === ReadKind.count ? Status.counted : ofPage;
   expect(statuses).toEqual([Status.denied, isKeyRead(kind) ? Status.absent : ofRange]);
+});
+
+test('a mapped scan needs the right to its guard, and is declined without that to all records', () => {
+  const request = 199;
+  const range = { key: utf8Encode('a/'), hasEnd: true, to: utf8Encode('a/z'), limit: 1 };
+  const mappings = [mappingOf('b/', 'a/'), mappingOf('a/', 'b/'), mappingOf('a/', 'a'), mappingOf('a/', '')];
+  alice.frame(FrameKind.read, (out) => {
+    writeReadHead(out, { request, gid: 1, level: 0, maxAgeMs: 0, timeLeftMs: 5_000, count: mappings.length });
+    for (const mapping of mappings)
+      writeRead(out, { ...emptyRead(), kind: ReadKind.scanMapped, epoch: 1, ...range, mapping });
+  });
+  const statuses = alice.results(request).map(({ status }) => status);
+  expect(statuses).toEqual([Status.denied, Status.notMerged, Status.notMerged, Status.notMerged]);
 });
 
 test('the validation of a range needs the right to read it', () => {

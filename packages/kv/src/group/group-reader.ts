@@ -30,6 +30,7 @@ import {
 import { isExpired } from '../records/record-format.ts';
 import type { RecordTable } from '../records/record-table.ts';
 import { CachedReads } from '../scans/cached-reads.ts';
+import { executeMappedScan } from '../scans/mapped-scan.ts';
 import { MergedPage } from '../scans/merged-page.ts';
 import { MergedScan } from '../scans/merged-scan.ts';
 import type { RangeCache } from '../scans/range-cache.ts';
@@ -117,6 +118,10 @@ export class GroupReader {
     } else if (isScanRead(read.kind) || read.kind === ReadKind.count) {
       const view = this.#cached?.viewFor(store, read, shard, context) ?? store;
       (read.kind === ReadKind.count ? executeCount : executeScan)(view, shard, read, now, context, out);
+    } else if (read.mapping !== undefined) {
+      const view = this.#cached?.viewFor(store, read, shard, context) ?? store;
+      if (shard.excludes(read.key, this.#hasher)) writeMisplaced(out, shard.number);
+      else executeMappedScan(view, shard, read, now, context, out);
     } else writeRefused(out, `a read of kind ${read.kind}`);
     if (context?.isDryRun === true) return;
     shard.operations++;

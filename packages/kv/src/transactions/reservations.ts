@@ -106,9 +106,14 @@ export class Reservations {
     this.#reads.delete(priority);
   }
 
-  /** Records whether a plain operation had to wait. */
-  noteAttempt(span: Span, isWrite: boolean, isBlocked: boolean, nowMs: number): void {
-    const name = `${isWrite ? 'w' : 'r'}${span.from}`;
+  /** Records whether a plain operation had to wait. `name` is the same in each of its attempts. */
+  noteAttempt(
+    span: Span,
+    isWrite: boolean,
+    isBlocked: boolean,
+    nowMs: number,
+    name = `${isWrite ? 'w' : 'r'}${span.from}`,
+  ): void {
     this.#expire(nowMs);
     const wait = continued(this.#waiters.get(name), nowMs);
     this.#waiters.delete(name);

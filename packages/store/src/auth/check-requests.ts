@@ -5,14 +5,16 @@ import {
   isKeyRead,
   type Poll,
   type Read,
+  Status,
   type WatchFilter,
   writeBatchDenied,
   writeBatchWait,
   writeDenied,
+  writeStatus,
 } from '@flotilla/wire';
 import type { ClientConnection } from '../rpc/client-connection.ts';
 import type { Access } from './access.ts';
-import { frameRules, mayWatch, readRules } from './rules.ts';
+import { frameRules, mayReadRecords, mayWatch, readRules } from './rules.ts';
 
 /** Checks of frames, reads and polls. Each returns whether the request may proceed, and otherwise answers it. */
 
@@ -54,8 +56,10 @@ export function checkRedirect(connection: ClientConnection, request: number, act
 
 export function checkRead({ access }: Caller, read: Read, out: Writer): boolean {
   const need = readRules[read.kind](access.rights, read);
-  if (need === undefined) return true;
-  writeDenied(out, access.deny(isKeyRead(read.kind) ? 'get' : 'scan', need));
+  if (need !== undefined) writeDenied(out, access.deny(isKeyRead(read.kind) ? 'get' : 'scan', need));
+  else if (read.mapping === undefined || mayReadRecords(access.rights, read.mapping)) return true;
+  // The client then gets each record, and the user may have the right to those.
+  else writeStatus(out, Status.notMerged);
   return false;
 }
 

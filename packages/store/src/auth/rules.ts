@@ -7,6 +7,7 @@ import {
   FilterKind,
   Flag,
   FrameKind,
+  type Mapping,
   Op,
   partsOf,
   type Read,
@@ -132,14 +133,26 @@ export const commandRules: { readonly [O in Op]: Rule<Command> } = {
   [Op.closeSession]: (rights, { value }) => (ownsSession(rights, value) ? undefined : 'admin'),
 };
 
+const scansRange: Rule<Read> = ({ read }, { key, hasEnd, to }) =>
+  read.hasRange(key, hasEnd ? to : undefined) ? undefined : 'read';
+
 const scans: Rule<Read> = (rights, scan) => {
-  const { level, read } = rights;
+  const { level } = rights;
   const { key, hasEnd, to } = scan;
   // A watch finds a leader by scanning the range that ends before the first key.
   if (hasEnd && to.length === 0 && key.length === 0 && level >= Level.user) return undefined;
   if (isMarkRequest(scan)) return readsKey(rights, scan);
-  return read.hasRange(key, hasEnd ? to : undefined) ? undefined : 'read';
+  return scansRange(rights, scan);
 };
+
+/** `checkRead` also checks the records, with {@link mayReadRecords}. */
+const scansMapped: Rule<Read> = (rights, scan) =>
+  rights.read.has((scan.mapping as Mapping).guard) ? scansRange(rights, scan) : 'read';
+
+/** Whether a user may read every record that the entries of a mapped scan can name. */
+export function mayReadRecords({ read }: Rights, { recordPrefix }: Mapping): boolean {
+  return read.hasRange(recordPrefix, prefixEnd(recordPrefix));
+}
 
 export const readRules: { readonly [K in ReadKind]: Rule<Read> } = {
   [ReadKind.get]: readsKey,
@@ -148,6 +161,7 @@ export const readRules: { readonly [K in ReadKind]: Rule<Read> } = {
   [ReadKind.scanWithTtl]: scans,
   [ReadKind.scanExpiries]: scans,
   [ReadKind.count]: scans,
+  [ReadKind.scanMapped]: scansMapped,
   [ReadKind.peek]: readsKey,
   [ReadKind.exists]: readsKey,
 };

@@ -1,8 +1,8 @@
 /**
  * The bits with which a store's welcome announces requests that not every store of its protocol understands. Every store
- * since 0.8.0 sets the bits below, so only clients of 0.8.0 test them.
+ * since 0.8.0 sets the bits up to `intentWaits`, so only clients of 0.8.0 test those.
  */
-const Capability = {
+export const Capability = {
   /** A merged scan can name all shards of a group by their digest. */
   groupScans: 1,
   /** A merged scan can return a stamp, and a later read can validate the range against it. */
@@ -13,6 +13,8 @@ const Capability = {
   pins: 8,
   /** The store accepts the frames of blocked and of sole batches, and a merged scan can ask to be told of a lock. */
   intentWaits: 16,
+  /** The store serves mapped scans. Since 0.9.0. */
+  mappedScans: 32,
 } as const;
 
 /** What the stores of this version announce. */

@@ -63,8 +63,17 @@ describe('reads', () => {
     expect(() => readBack({ ...count, otherShards: new Uint8Array(6) })).toThrow(DecodeError);
   });
 
+  test('map a bounded number of entries, in one shard', () => {
+    const mapping = { guard: utf8Encode('guard'), recordPrefix: utf8Encode('record/') };
+    const mapped = { ...scan, kind: ReadKind.scanMapped, limit: limits.mappedScanEntries, mapping };
+    expect(readBack(mapped)).toEqual(mapped);
+    for (const limit of [0, limits.mappedScanEntries + 1])
+      expect(() => readBack({ ...mapped, limit })).toThrow(/limit/);
+    expect(() => readBack({ ...mapped, otherShards: new Uint8Array(6) })).toThrow(DecodeError);
+  });
+
   test('are rejected if their kind is unknown', () => {
-    expect(() => readBack({ ...scan, kind: 9 as ReadKind })).toThrow(/read kind 9/);
+    expect(() => readBack({ ...scan, kind: 10 as ReadKind })).toThrow(/read kind 10/);
     expect(() => readBack({ ...scan, kind: 0 as ReadKind })).toThrow(DecodeError);
   });
 

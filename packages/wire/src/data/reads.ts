@@ -19,6 +19,8 @@ import { type RangeValidation, readValidation, writeValidation } from './scan-st
  *
  * With the capability `scanStamps`, the kind of a merged scan can also have the bit `WANTS_STAMP` or `VALIDATES`. The latter
  * appends a validation. With the capability `intentWaits`, it can have the bit `REPORTS_LOCKS`.
+ *
+ * A mapped scan is encoded as a scan of one shard, followed by guard bytes16 · record prefix bytes16.
  */
 
 const MERGED = 0x80;
@@ -43,6 +45,8 @@ export const ReadKind = {
   exists: 7,
   /** Counts the records of one shard, in ascending order. It is encoded as a scan. Since format 4. */
   count: 8,
+  /** A scan that returns the records that its values name. It needs the capability `mappedScans`. */
+  scanMapped: 9,
 } as const;
 export type ReadKind = (typeof ReadKind)[keyof typeof ReadKind];
 
@@ -64,6 +68,14 @@ export interface ReadHead {
   readonly maxAgeMs: number;
   readonly timeLeftMs: number;
   readonly count: number;
+}
+
+/** What a mapped scan reads besides its range. All keys must have the hash tag of the range. */
+export interface Mapping {
+  /** The key of a record that is returned with the page. */
+  readonly guard: Uint8Array;
+  /** The key of an entry's record is this prefix followed by the entry's value. */
+  readonly recordPrefix: Uint8Array;
 }
 
 export interface Read {
@@ -88,6 +100,8 @@ export interface Read {
   validation?: RangeValidation | undefined;
   /** A merged scan that meets an intent is answered `notReady` instead of `notMerged`. */
   reportsLocks?: boolean | undefined;
+  /** Set exactly for a mapped scan. */
+  mapping?: Mapping | undefined;
 }
 
 export function encodeOtherShards(shards: readonly Pick<Read, 'shard' | 'depth' | 'epoch'>[]): Uint8Array {
@@ -123,6 +137,7 @@ export function emptyRead(): Read {
     wantsStamp: undefined,
     validation: undefined,
     reportsLocks: undefined,
+    mapping: undefined,
   };
 }
 
@@ -166,6 +181,10 @@ export function writeRead(out: Writer, read: Read): void {
   out.bool(read.reverse);
   out.u16(read.limit);
   out.u32(read.bytesMax);
+  if (read.mapping !== undefined) {
+    out.bytes16(read.mapping.guard);
+    out.bytes16(read.mapping.recordPrefix);
+  }
   if (read.otherShards === undefined) return;
   out.bytes16(read.otherShards);
   if (read.validation !== undefined) writeValidation(out, read.validation);
@@ -179,18 +198,25 @@ export function readRead(from: Reader, read: Read): void {
   read.wantsStamp = undefined;
   read.validation = undefined;
   read.reportsLocks = undefined;
+  read.mapping = undefined;
   read.shard = from.u16();
   read.epoch = from.u32();
   read.key = from.bytes16(limits.keyBytes + 1);
   if (isKeyRead(kind)) return;
   // An unknown kind has an unknown length, so it cannot be skipped.
-  if (!isScanRead(read.kind) && kind !== ReadKind.count) throw new DecodeError(`unknown read kind ${kind}`);
+  if (!isScanRead(read.kind) && kind !== ReadKind.count && kind !== ReadKind.scanMapped)
+    throw new DecodeError(`unknown read kind ${kind}`);
   read.hasEnd = from.bool();
   read.to = from.bytes16(limits.keyBytes + 1);
   read.reverse = from.bool();
   read.limit = from.u16();
   read.bytesMax = from.u32();
   if (kind === ReadKind.count && read.reverse) throw new DecodeError('a count cannot be reversed');
+  if (kind === ReadKind.scanMapped) {
+    if (read.limit === 0 || read.limit > limits.mappedScanEntries)
+      throw new DecodeError(`a mapped scan cannot have the limit ${read.limit}`);
+    read.mapping = { guard: from.bytes16(limits.keyBytes), recordPrefix: from.bytes16(limits.keyBytes) };
+  }
   if (kind === read.kind) return;
   read.otherShards = from.bytes16(OTHER_SHARD_BYTES * (limits.mergedScanShards - 1));
   if (read.otherShards.length % OTHER_SHARD_BYTES !== 0 && !namesWholeGroup(read))

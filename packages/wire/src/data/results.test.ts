@@ -132,7 +132,7 @@ describe('a result', () => {
   });
 
   test('is rejected if its status is unknown', () => {
-    expect(() => readBack((out) => out.u8(Status.splitWithDivision + 1))).toThrow(/status 25 is not known/);
+    expect(() => readBack((out) => out.u8(Status.mappedPage + 1))).toThrow(/status 26 is not known/);
     expect(() => readBack((out) => out.u8(255))).toThrow(DecodeError);
   });
 });

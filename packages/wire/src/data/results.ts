@@ -1,6 +1,7 @@
 import { DecodeError, EMPTY_BYTES, putU53, type Reader, type Writer } from '@flotilla/base';
 import { limits } from '../limits.ts';
 import { type Division, division as divisionLayout } from './extent.ts';
+import { type MappedPage, readMappedPage } from './mapped-page.ts';
 import { readPageEnd, type ScanStamp } from './scan-stamps.ts';
 import { type WaitReason, waitDelays } from './wait-reasons.ts';
 
@@ -48,7 +49,7 @@ export const Status = {
   pageWithTtl: 19,
   /** The shard has split since the request's depth: its depth u8 · epoch u32 · revision at the split u53. */
   split: 20,
-  /** Read: a merged scan is not possible now; scan each of its shards separately. */
+  /** Read: a merged scan is not possible now; scan each of its shards separately. Also declines a mapped scan. */
   notMerged: 21,
   /** Peek: the value is cold: version u53 · createVersion u53 · length of the value u32. */
   coldRecord: 22,
@@ -56,6 +57,8 @@ export const Status = {
   counted: 23,
   /** Like `split`, and decoded as such, followed by the rule and the new number. */
   splitWithDivision: 24,
+  /** Read: the result of a mapped scan; see `mapped-page.ts`. */
+  mappedPage: 25,
   /** The caller lacks a permission: reason text. */
   denied: 28,
   /** A transaction command failed: `TransactionFailure` u8 · shard u16 · index u32 · number u53. Since format 2. */
@@ -157,6 +160,7 @@ export type Result =
       readonly more: boolean;
       readonly stamp?: ScanStamp;
     }
+  | { readonly status: typeof Status.mappedPage; readonly page: MappedPage }
   | { readonly status: typeof Status.counted; readonly count: number; readonly next: Uint8Array }
   | { readonly status: typeof Status.pinLost; readonly reason: number }
   | { readonly status: typeof Status.gap; readonly next: Uint8Array }
@@ -378,6 +382,8 @@ export function readResult(from: Reader): Result {
       }
       return { status: Status.page, records, ...readPageEnd(from) };
     }
+    case Status.mappedPage:
+      return { status, page: readMappedPage(from) };
     case Status.outOfRangeWithValue:
       return { status: Status.outOfRange, current: from.bytes16(limits.keyBytes) };
     case Status.transactionFailed:

@@ -42,6 +42,7 @@ import {
 } from '../connection/relay.ts';
 import { emptyCommand, Op, readCommand, writeCommand } from '../data/commands.ts';
 import { readLockWaitRequest, writeLockWaitRequest } from '../data/locks.ts';
+import { writeMappedEntry, writeMappedRecord } from '../data/mapped-page.ts';
 import { PinStep, pinReply, pinRequest } from '../data/read-snapshots.ts';
 import { emptyRead, ReadKind, readRead, readReadHead, writeRead, writeReadHead } from '../data/reads.ts';
 import {
@@ -51,7 +52,7 @@ import {
   writeBatchWait,
   writeWriteHead,
 } from '../data/requests.ts';
-import { beginPage, endPage, readResult, writePageRecord, writeRefused } from '../data/results.ts';
+import { beginPage, endPage, readResult, Status, writePageRecord, writeRefused } from '../data/results.ts';
 import {
   beginEvents,
   endEvents,
@@ -232,6 +233,25 @@ export const decoders: readonly Decoder[] = [
     'read',
     (bytes) => readRead(new Reader(bytes), emptyRead()),
     written((out) => writeRead(out, { ...emptyRead(), kind: ReadKind.scan, key: utf8Encode('k') })),
+  ],
+  [
+    'mapped scan',
+    (bytes) => readRead(new Reader(bytes), emptyRead()),
+    written((out) => {
+      const mapping = { guard: utf8Encode('g'), recordPrefix: utf8Encode('r/') };
+      writeRead(out, { ...emptyRead(), kind: ReadKind.scanMapped, limit: 1, mapping });
+    }),
+  ],
+  [
+    'mapped page',
+    (bytes) => readResult(new Reader(bytes)),
+    written((out) => {
+      out.u8(Status.mappedPage);
+      out.u32(1);
+      writeMappedEntry(out, utf8Encode('entry'), utf8Encode('name'));
+      writeMappedRecord(out, 2, 1, utf8Encode('record'));
+      writeMappedRecord(out, 3, 3, utf8Encode('guard'));
+    }),
   ],
   [
     'merged scan',

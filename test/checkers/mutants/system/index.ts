@@ -14,6 +14,7 @@ import { leases } from './leases.ts';
 import { lineage } from './lineage.ts';
 import { loads } from './loads.ts';
 import { locks } from './locks.ts';
+import { mappedScans } from './mapped-scans.ts';
 import { members } from './members.ts';
 import { moves } from './moves.ts';
 import { placements } from './placement.ts';
@@ -63,6 +64,7 @@ export const sabotages: readonly Sabotage[] = [
   ...absenceMarks,
   ...contention,
   ...atomicReads,
+  ...mappedScans,
   ...expiry,
   ...rangeCache,
   ...watches,

@@ -115,6 +115,7 @@ function expectedPageBytes({ bytesMax, limit, isContinuation }: ReadOperation): 
 export function collectReads(
   dispatcher: DispatchContext,
   lane: Lane,
+  link: Link,
   maxOperations: number,
 ): { list: ReadOperation[]; bytes: number } | undefined {
   const list: ReadOperation[] = [];
@@ -124,7 +125,8 @@ export function collectReads(
   while (list.length < countMax) {
     const operation = nextOf(dispatcher, lane) as ReadOperation | undefined;
     if (operation === undefined) break;
-    if (operation.otherShards !== undefined && !canMerge(operation)) {
+    const isUnknown = operation.mapping !== undefined && !link.servesMappedScans;
+    if (isUnknown || (operation.otherShards !== undefined && !canMerge(operation))) {
       operation.result = { status: Status.notMerged };
       dispatcher.settle(operation);
       continue;

@@ -554,7 +554,7 @@ export class Dispatcher implements DispatchContext {
       link.request(out, kind, request, batch, batch.operations === this.#count);
       return true;
     }
-    const reads = collectReads(this, lane, maxOperations);
+    const reads = collectReads(this, lane, link, maxOperations);
     if (reads === undefined) return false;
     const out = encodeReads(reads.list, lane, request, this.routes, reads.bytes, now);
     const batch = new Batch(this.#replyHandler, lane, link, reads.list, reads.bytes, now);

@@ -10,6 +10,7 @@ import {
   sealFrame,
   sessionLimits,
 } from '@flotilla/wire';
+import { Capability } from '@flotilla/wire/internal/capabilities';
 import { type ClientPorts, tuning } from '../options.ts';
 import { fullJitterMs } from '../retry/backoff.ts';
 import { Session } from '../retry/session.ts';
@@ -72,6 +73,8 @@ export class Link implements ChannelEvents, StandbyOwner {
   lastAddress = '';
   /** Whether the store, or one that was to relay, has refused the credentials since the last welcome. */
   hasRefusedCredentials = false;
+  /** As of the last welcome. A store of 0.8.0 would refuse a whole batch that contains one. */
+  servesMappedScans = false;
   /** The duration of the fastest handshake. */
   roundTripMs: number = tuning.roundTripMax;
   readonly pending: BusyMap<number, Pending> = new BusyMap();
@@ -325,6 +328,7 @@ export class Link implements ChannelEvents, StandbyOwner {
       return;
     }
     this.storeId = welcome.storeId;
+    this.servesMappedScans = ((welcome.capabilities ?? 0) & Capability.mappedScans) !== 0;
     this.#failures = 0;
     this.#isAbandoned = false;
     this.#pongDueMs = Number.POSITIVE_INFINITY;

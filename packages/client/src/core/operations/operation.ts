@@ -1,5 +1,14 @@
 import { EMPTY_BYTES, type Outcome } from '@flotilla/base';
-import { type Command, commandBytes, Op, type Read, ReadKind, ReadLevel, type Result } from '@flotilla/wire';
+import {
+  type Command,
+  commandBytes,
+  type Mapping,
+  Op,
+  type Read,
+  ReadKind,
+  ReadLevel,
+  type Result,
+} from '@flotilla/wire';
 import type { RangeValidation } from '@flotilla/wire/internal/scan-stamps';
 import type { ClientFailure, RetryReason } from '../failure.ts';
 import type { Session } from '../retry/session.ts';
@@ -114,6 +123,7 @@ export abstract class ReadOperation extends Operation implements Read {
   declare reportsLocks?: boolean;
   declare wantsStamp?: boolean;
   declare validation?: RangeValidation;
+  declare mapping?: Mapping | undefined;
   /** It validates or repeats what its call has read. It goes first and is not refused, or that work would be lost. */
   declare isFollowUp?: boolean;
   /** A scan of one key queues with the gets. The follow-ups of `getMany` then delay new calls, which can still be refused. */
