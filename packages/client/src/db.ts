@@ -26,6 +26,9 @@ import { asScan, type Scan } from './calls/scan.ts';
 import { type Scope, validated } from './calls/scope.ts';
 import { exists, get, peek, valueSize, write } from './calls/single-key.ts';
 import { setTimer } from './calls/timer.ts';
+import { Collection } from './collections/collection.ts';
+import { modelOf } from './collections/declaration.ts';
+import type { CollectionOptions, CollectionShape } from './collections/types.ts';
 import type { ClientCore } from './core/index.ts';
 import type { JsonOptions } from './json/types.ts';
 import { JsonView } from './json/view.ts';
@@ -143,6 +146,17 @@ export class Db implements AsyncDisposable {
   json<T>(prefix: Bytes, options: JsonOptions<T, unknown> = {}): JsonView<T> {
     const raw = this.namespace(bytesOf(prefix, 'a prefix', ': use json(prefix, { schema })'));
     return new JsonView(this, raw, raw.#scope, options);
+  }
+
+  /**
+   * Returns the collection with this name, whose keys start with `collection/`. It sends no request. The schema and the other options
+   * determine the types. A name has 1 to 64 letters, digits, `_`, `.` or `-`.
+   */
+  collection<T, Input, const Shape extends CollectionShape<NoInfer<T>>>(
+    name: string,
+    options: CollectionOptions<T, Input, Shape>,
+  ): Collection<T, Input, Shape> {
+    return new Collection(modelOf(this.#scope, name, options));
   }
 
   /** Returns the work queue with this name. The schema determines the type of its jobs' data. */
@@ -726,6 +740,7 @@ limitArguments(Db.prototype, {
     namespace: 1,
     namespaceBytes: 0,
     json: 2,
+    collection: 2,
     queue: 2,
     readingEachKey: 0,
     scan: 1,

@@ -138,6 +138,33 @@ export class InvalidValueError extends ClientError {
 }
 
 /**
+ * A collection already has a record with this key, or with the same values in a unique index. Change the record, or the one that
+ * `key` names. A write that throws it has changed nothing.
+ */
+export class DuplicateError extends ClientError {
+  override readonly code = 'FLOTILLA_DUPLICATE';
+  override readonly retry = 'never';
+  /** The name of the unique index, or `primary`. */
+  readonly index: string;
+  /** The fields that identify the existing record. */
+  readonly key: Readonly<Record<string, unknown>>;
+  constructor(message: string, index: string, key: Readonly<Record<string, unknown>>) {
+    super(message, { details: { index } });
+    this.index = index;
+    this.key = key;
+  }
+}
+
+/**
+ * An index of a collection is not built in this partition, or the partition is being loaded or deleted. Call `buildIndexes`, or finish
+ * that command.
+ */
+export class IndexNotReadyError extends ClientError {
+  override readonly code = 'FLOTILLA_INDEX_NOT_READY';
+  override readonly retry = 'never';
+}
+
+/**
  * The result of `increment` would not fit in a signed 64-bit integer. Reset the counter, or add less. Reading the `value`
  * of a result also throws it beyond 2^53, although the increment was applied. Read `text` instead.
  */

@@ -100,6 +100,28 @@ export type { DeleteRangeOptions } from './calls/delete-range.ts';
 export type { Entries, PutManyOptions } from './calls/many-keys.ts';
 export type { CountRange, Expiry, ScanRange } from './calls/ranges.ts';
 export type { Scan } from './calls/scan.ts';
+export type { Collection } from './collections/collection.ts';
+export type { CollectionSnapshot } from './collections/snapshot.ts';
+export type { CollectionTx } from './collections/transaction.ts';
+export type {
+  CollectionOptions,
+  CollectionProgress,
+  CollectionShape,
+  CollectionWatchOptions,
+  CollectionWorkOptions,
+  Conditions,
+  FieldOf,
+  FieldsOfIndex,
+  IndexFields,
+  IndexName,
+  KeyOf,
+  ListOptions,
+  Page,
+  PartitionOf,
+  ValueRange,
+  Where,
+} from './collections/types.ts';
+export type { CollectionEvent, CollectionWatch } from './collections/watch.ts';
 export { type ConnectOptions, connect, connectOver, parseEndpoints, type TlsOptions } from './connect.ts';
 export type { ClientEvent } from './core/client-event.ts';
 export type { ClientPorts } from './core/index.ts';
@@ -113,7 +135,9 @@ export {
   ConflictError,
   CursorExpiredError,
   DeadlineError,
+  DuplicateError,
   type Expectation,
+  IndexNotReadyError,
   InvalidArgumentError,
   InvalidValueError,
   LeaseLostError,

@@ -139,6 +139,11 @@ export class JsonCodec<T> {
     });
   }
 
+  /** Returns the error for a value that is about to be written. */
+  refusal(key: string, message: string): InvalidValueError {
+    return this.#error(key, undefined, [{ path: [], message }]);
+  }
+
   #refusing<R>(key: string, write: () => R): R {
     try {
       return write();

@@ -90,7 +90,7 @@ export class JobChanges {
 
   /** The changes of one job take effect in the order of their calls. */
   #change(id: string, step: (tx: LateTx, options: CallOptions) => Promise<void>): void {
-    this.#tx.defer(this.#inner, PAYLOADS + id, step);
+    void this.#tx.defer(this.#inner, PAYLOADS + id, step);
   }
 
   /**

@@ -86,7 +86,7 @@ export class TransactionBuffer implements Tx {
   /** By key, in order. A key has several only if one is an increment or an append. */
   readonly #writes = new Map<string, TransactionWrite[]>();
   /** By key, the last deferred step. */
-  #deferred: Map<string, Promise<void>> | undefined;
+  #deferred: Map<string, Promise<unknown>> | undefined;
   readonly #scope: Scope;
   /** Returns the signal and the timeout for the next read. */
   readonly #callOptions: () => CallOptions;
@@ -120,7 +120,7 @@ export class TransactionBuffer implements Tx {
    * Runs a step that reads and writes, also after the body has returned. The commit waits for it. Steps with the same `key` run
    * one after another. `space`, from `locate`, maps `key` and the keys of the step to those of the transaction.
    */
-  defer(space: KeySpace, key: Bytes, step: (tx: LateTx, options: CallOptions) => Promise<void>): void {
+  defer<R>(space: KeySpace, key: Bytes, step: (tx: LateTx, options: CallOptions) => Promise<R>): Promise<R> {
     const name = binaryText(this.#stored(space.stored(key)));
     const options = this.#callOptions();
     const stored = (inner: Bytes): Uint8Array => this.#scope.keys.stored(space.stored(inner));
@@ -142,6 +142,7 @@ export class TransactionBuffer implements Tx {
     const done = this.#deferred.get(name)?.then(() => step(tx, options)) ?? step(tx, options);
     this.#deferred.set(name, done);
     this.require(done);
+    return done;
   }
 
   async get(key: Bytes): Promise<KeyRecord | undefined> {

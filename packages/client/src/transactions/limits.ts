@@ -64,6 +64,10 @@ export class Usage {
   /** By group. */
   readonly #scanned = new Map<number | undefined, { records: number; bytes: number }>();
 
+  get bytes(): number {
+    return this.#size.bytes;
+  }
+
   addWrite(write: TransactionWrite, replaced: TransactionWrite | undefined): void {
     const size = this.#size;
     size.bytes += bytesOf([], [write]) - (replaced === undefined ? HEAD_BYTES : bytesOf([], [replaced]));
