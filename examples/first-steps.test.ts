@@ -1,7 +1,7 @@
 import { simulate, testCluster } from '@flotilla/testkit';
 import { expect, test } from 'vitest';
 
-// Examples quoted verbatim in docs/guide/testing-applications.md.
+// The first two tests are quoted verbatim in docs/guide/testing-applications.md.
 
 test('an acknowledged write survives a power cut of all stores', async () => {
   using cluster = testCluster({ seed: 1, stores: 3 });
@@ -14,6 +14,24 @@ test('an acknowledged write survives a power cut of all stores', async () => {
     expect((await db.get('alice'))?.text()).toBe('hello');
   });
   cluster.check();
+});
+
+const DAY = 86_400_000;
+
+test.for([
+  // Berlin skips from 02:00 to 03:00 on 28 March, and repeats that hour on 31 October.
+  { start: '2027-03-26T12:00Z', runs: ['03-27T01:30', '03-28T01:00', '03-29T00:30'] },
+  { start: '2027-10-29T12:00Z', runs: ['10-30T00:30', '10-31T00:30', '11-01T01:30'] },
+])('a job runs once in each of three nights after $start', async ({ start, runs }) => {
+  using cluster = testCluster({ startTime: new Date(start) });
+  const reports = cluster.client().queue('reports');
+  const seen: string[] = [];
+  await cluster.run(async () => {
+    reports.schedule('nightly', {}, { cron: '30 2 * * *', timezone: 'Europe/Berlin' });
+    reports.work(() => seen.push(new Date(cluster.now()).toISOString().slice(5, 16)));
+    await cluster.jump(3 * DAY);
+  });
+  expect(seen).toEqual(runs);
 });
 
 for (const seed of [1, 2, 3]) {

@@ -42,6 +42,12 @@ export class VirtualTime {
     this.#wallOffsetMs += byMs;
   }
 
+  /** Advances both clocks without running a callback. Those that become due run late, in their order. */
+  skip(ms: number): void {
+    assert(ms >= 0, 'virtual time never goes back');
+    this.#nowMs += ms;
+  }
+
   set(delayMs: number, callback: () => void): number {
     assert(!Number.isNaN(delayMs), 'a timer needs a delay that is a number');
     const waiting = this.#createEntry(this.#nowMs + Math.max(0, delayMs), callback);
@@ -88,8 +94,7 @@ export class VirtualTime {
       this.#pop();
       this.#byId.delete(next.id);
     }
-    assert(next.due >= this.#nowMs, 'virtual time never goes back');
-    this.#nowMs = next.due;
+    this.#nowMs = Math.max(this.#nowMs, next.due);
     const callback = next.callback;
     next.callback = undefined;
     callback?.();

@@ -40,6 +40,8 @@ export interface ClusterOptions {
   readonly clockDrift?: boolean | undefined;
   /** Default: {@link WALL_SPREAD_MS}. */
   readonly wallSpreadMs?: number | undefined;
+  /** The wall time before the bootstrap. */
+  readonly wallMs?: number | undefined;
 }
 
 /** Maximum initial wall clock skew between two machines, and maximum difference in clock rate. */
@@ -65,7 +67,7 @@ export class SimCluster {
   constructor(seed: number, options: ClusterOptions) {
     assert(options.stores >= 1 && options.groups >= 1, 'a cluster has stores and groups');
     this.options = options;
-    this.world = new SimWorld(seed);
+    this.world = new SimWorld(seed, options.wallMs);
     if (options.regions !== undefined) this.world.links.regions = new SimRegions(options.regions);
     this.entries = new EntryWatch(this.world, () => this.stores);
     const ids = Array.from({ length: options.stores }, (_, at) => `s${at + 1}`);

@@ -2,7 +2,15 @@ import { quote } from '@flotilla/base';
 import { scan } from '../calls/ranges.ts';
 import type { Scope } from '../calls/scope.ts';
 import { InvalidValueError } from '../errors.ts';
-import { decodeTimer, isUnreadable, type Timer, timerKey, type Unreadable } from './layout.ts';
+import {
+  decodeTimer,
+  isUnreadable,
+  parseTimerKey,
+  TIMERS,
+  type Timer,
+  timerKey,
+  type Unreadable,
+} from './layout.ts';
 import { backoffMs, clusterNow } from './time.ts';
 
 /** How many timers a worker chooses among, for each job that it wants. */
@@ -97,6 +105,13 @@ export class DueTimers {
   /** Returns the time of the first timer after `now`, if there is one within `withinMs`. */
   async nextAfter(now: number, withinMs: number): Promise<number | undefined> {
     return (await this.#scan(now + 1, now + withinMs, 1))[0]?.at;
+  }
+
+  /** Returns the time of the queue's first timer, or infinity. It does not affect the worker's scans. */
+  async firstAt(signal: AbortSignal): Promise<number> {
+    for await (const { key } of scan(this.#scope, { prefix: TIMERS, limit: 1, signal }))
+      return parseTimerKey(key)?.at ?? 0;
+    return Number.POSITIVE_INFINITY;
   }
 
   /** Makes the next scan include the timers of this time. */

@@ -27,6 +27,7 @@ export class IdleLock {
   #turn: { readonly left: AbortController; isHeld: boolean } | undefined;
   /** Resolves when every turn so far has released the lock. */
   #ended: Promise<unknown> = Promise.resolve();
+  #isWatching = false;
 
   constructor(scope: Scope, events: IdleEvents) {
     this.#scope = scope;
@@ -35,6 +36,10 @@ export class IdleLock {
 
   get isHeld(): boolean {
     return this.#turn?.isHeld === true;
+  }
+
+  get isWatching(): boolean {
+    return this.#isWatching;
   }
 
   /** Starts to wait for the lock, unless the worker holds it or already waits. */
@@ -77,9 +82,14 @@ export class IdleLock {
     const events = watch(this.#scope, { prefix: TIMERS, signal });
     await events.ready;
     this.#events.onTurn();
-    for await (const { type, key } of events) {
-      const at = type === 'put' ? parseTimerKey(key)?.at : undefined;
-      if (at !== undefined) this.#events.onTimer(at);
+    this.#isWatching = true;
+    try {
+      for await (const { type, key } of events) {
+        const at = type === 'put' ? parseTimerKey(key)?.at : undefined;
+        if (at !== undefined) this.#events.onTimer(at);
+      }
+    } finally {
+      this.#isWatching = false;
     }
   }
 }

@@ -13,6 +13,7 @@ import { DueTimers } from './due-timers.ts';
 import { IdleLock } from './idle-lock.ts';
 import { PAYLOADS, type Timer } from './layout.ts';
 import { callRules, type WorkSettings } from './options.ts';
+import { type Planner, plannersOf } from './planners.ts';
 import { Reporter } from './reporter.ts';
 import { Stalls } from './stalls.ts';
 import { clusterNow } from './time.ts';
@@ -104,12 +105,19 @@ export class Worker<T> implements QueueWorker {
         this.#onClientClosed();
       });
     });
+    const planner: Planner = {
+      hasRunningJobs: () => this.#attempts.size > 0,
+      isWatching: () => this.#idle.isWatching,
+      dueAt: (signal) => this.#timers.firstAt(signal),
+    };
+    plannersOf(scope.core).add(planner);
     const waited = new Promise<void>((resolve) => {
       this.#stopWaiting = resolve;
     });
     this.done = Promise.race([this.#work(), waited]).then(() => {
       this.#cancelWait();
       delayDrain(scope.core, drain, false);
+      plannersOf(scope.core).delete(planner);
       ignoreClose();
       if (this.#failure !== undefined) throw this.#failure.error;
     });

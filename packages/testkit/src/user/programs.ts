@@ -12,6 +12,11 @@ interface Program {
   readonly fail: (error: Error) => void;
 }
 
+interface Sleep {
+  readonly ms: number;
+  readonly endMs: number;
+}
+
 /** Yields to the real event loop after this many events, even if no program was woken. */
 const EVENTS_AT_ONCE_MAX = 10_000;
 
@@ -37,8 +42,10 @@ export class Programs {
   readonly #open = new Set<Program>();
   #isDriving = false;
   #isWoken = false;
-  #waiting = 0;
+  readonly #sleeps = new Set<Sleep>();
   #extendedMs = 0;
+  /** The time before which no limit runs. */
+  #exemptUntilMs = 0;
   /** The fatal error. Once it is set, no program runs. */
   #failure: Error | undefined;
   /** Builds the error that all programs receive when a check fails. */
@@ -53,6 +60,11 @@ export class Programs {
   /** True while a program runs, so that virtual time passes. */
   get isRunning(): boolean {
     return this.#open.size > 0;
+  }
+
+  /** The sleeps that have not ended. */
+  get sleeps(): ReadonlySet<Sleep> {
+    return this.#sleeps;
   }
 
   /** Signals an event that a program may be waiting for. */
@@ -77,14 +89,14 @@ export class Programs {
           if (end()) reject(error);
         },
       };
-      const setLimit = (ms: number): void => {
+      const setLimit = (atMs: number): void => {
         const extendedMs = this.#extendedMs;
-        limit = this.#time.set(ms, () => {
-          if (this.#extendedMs > extendedMs) setLimit(this.#extendedMs - extendedMs);
+        limit = this.#time.set(atMs - this.#time.monoMs(), () => {
+          if (this.#extendedMs > extendedMs) setLimit(atMs + this.#extendedMs - extendedMs);
           else entry.fail(this.#stuck(withinMs));
         });
       };
-      setLimit(withinMs);
+      setLimit(Math.max(this.#time.monoMs(), this.#exemptUntilMs) + withinMs);
       this.#open.add(entry);
       if (!this.#isDriving) void this.#drive();
       // A synchronous exception also rejects only this program.
@@ -104,12 +116,19 @@ export class Programs {
     this.#extendedMs += ms;
   }
 
+  /** Excludes the next `ms` from the limits of all programs, including those that start meanwhile. */
+  exempt(ms: number): void {
+    this.extend(ms);
+    this.#exemptUntilMs = this.#time.monoMs() + ms;
+  }
+
   /** Resolves after `ms` of virtual time. */
   sleep(ms: number): Promise<void> {
     return new Promise((resolve) => {
-      this.#waiting++;
+      const sleep = { ms, endMs: this.#time.monoMs() + ms };
+      this.#sleeps.add(sleep);
       this.#time.set(ms, () => {
-        this.#waiting--;
+        this.#sleeps.delete(sleep);
         this.wake();
         resolve();
       });
@@ -147,7 +166,7 @@ export class Programs {
   }
 
   #stuck(withinMs: number): UsageError {
-    const waits = this.#waiting > 0 ? `${this.#waiting} pauses and ` : '';
+    const waits = this.#sleeps.size > 0 ? `${this.#sleeps.size} pauses and ` : '';
     return new UsageError(
       `the program has not ended within ${withinMs} ms of virtual time; ` +
         `it waits for ${waits}${this.#describeOpen()}: ` +

@@ -14,13 +14,15 @@ import { limits } from '@flotilla/wire';
 import { shardMapOf } from '@flotilla/wire/internal/shard-map';
 import type { CheckFailure } from '../checkers/failure.ts';
 import { STORES_MAX } from '../cluster-shape.ts';
-import { SimCluster } from '../sim-cluster.ts';
+import { BOOTSTRAP_TIMEOUT_MS, SimCluster } from '../sim-cluster.ts';
 import { EventKind } from '../world/event-log.ts';
 import type { RegionLayout } from '../world/sim-regions.ts';
 import type { SimStore } from '../world/sim-store.ts';
 import { partitionOf, wholeNumber, withinMsOf } from './arguments.ts';
+import { checkJump, startMsOf } from './calendar.ts';
 import { CallHistory } from './call-history.ts';
 import { explain, STORY_EVENTS } from './explain.ts';
+import { Jump, skipTowards } from './jump.ts';
 import { Programs, WakingGate } from './programs.ts';
 import { StalledCalls } from './stalled-calls.ts';
 import { planStorm, type StormKind, stormKinds } from './storm.ts';
@@ -43,6 +45,8 @@ export interface TestClusterOptions {
   readonly zones?: number | undefined;
   /** Spreads the stores over this many nodes, `n1`, `n2` and so on, in turn. Default: none. */
   readonly nodes?: number | undefined;
+  /** The first value of `now()`: a `Date`, or ms since the Unix epoch, in the years 2000 to 2099. Default: in November 2023. */
+  readonly startTime?: Date | number | undefined;
   /** Store clocks drift apart by up to 1%, so that skew moves leaders after a few minutes. Default: true. */
   readonly clockDrift?: boolean;
   /** Records all client calls for `story` and `check`. Default: true. */
@@ -73,6 +77,7 @@ const clusterRules: OptionRules<TestClusterOptions> = {
     regions: 'value',
     zones: 'value',
     nodes: 'value',
+    startTime: 'value',
     clockDrift: 'boolean',
     record: 'boolean',
     trace: 'value',
@@ -82,6 +87,8 @@ const clientRules: OptionRules<TestClientOptions> = { options: { name: 'value', 
 
 const CLIENT_TIMEOUT_MS = 10_000;
 const GROUPS_MAX = 64;
+/** The stores start this long before `startTime`, which is more than the three steps of a bootstrap can take. */
+const PRELUDE_MS = 4 * BOOTSTRAP_TIMEOUT_MS;
 
 /** Creates a bootstrapped in-process cluster on virtual time. See docs/guide/testing-applications.md. */
 export function testCluster(options?: TestClusterOptions): TestCluster;
@@ -91,8 +98,8 @@ export function testCluster(options: TestClusterOptions = {}, ...rest: unknown[]
 }
 
 /**
- * Runs real stores and clients on a simulated network, disks and clocks. Time passes only during `run` or
- * `advance`. The same seed and program produce the same events and the same `hash`.
+ * Runs real stores and clients on a simulated network, disks and clocks. Time passes only during `run`,
+ * `advance` or `jump`. The same seed and program produce the same events and the same `hash`.
  */
 export class TestCluster implements Disposable {
   readonly seed: number;
@@ -106,6 +113,9 @@ export class TestCluster implements Disposable {
   readonly #stalled = new StalledCalls();
   #partitions = 0;
   #storms = 0;
+  #stormEndMs = 0;
+  #requests = 0;
+  #isJumping = false;
   /** The first check failure. The cluster is unusable afterward. */
   #broken: CheckFailure | undefined;
   #isClosed = false;
@@ -115,6 +125,7 @@ export class TestCluster implements Disposable {
     const { seed = 1, stores = 3, groups = 2, layout = 'hash' } = options;
     this.seed = wholeNumber('seed', seed, 0, 0xffff_ffff);
     wholeNumber('groups', groups, 1, GROUPS_MAX);
+    const startMs = options.startTime === undefined ? undefined : startMsOf(options.startTime);
     this.#cluster = new SimCluster(seed, {
       stores: wholeNumber('stores', stores, 1, STORES_MAX),
       groups,
@@ -125,6 +136,7 @@ export class TestCluster implements Disposable {
       nodes: wholeNumber('nodes', options.nodes ?? 0, 0, STORES_MAX),
       regions: options.regions,
       clockDrift: options.clockDrift,
+      wallMs: startMs === undefined ? undefined : startMs - PRELUDE_MS,
       pieceBytes: limits.importPieceBytes,
     });
     const { world } = this.#cluster;
@@ -137,7 +149,12 @@ export class TestCluster implements Disposable {
       (error) => this.#break(error),
     );
     if (options.record !== false) this.#history = new CallHistory(world.events, () => world.time.monoMs());
-    this.#act(() => this.#cluster.bootstrap());
+    this.#act(() => {
+      this.#cluster.bootstrap();
+      if (startMs === undefined) return;
+      skipTowards(this.#cluster, PRELUDE_MS);
+      world.time.advance(PRELUDE_MS - world.time.monoMs());
+    });
   }
 
   /** Returns a ready client, of the same class as `connect` returns, in its own simulated process. */
@@ -155,6 +172,7 @@ export class TestCluster implements Disposable {
       gate: new WakingGate(() => this.#programs.wake()),
       makeCore: (ports, settings) => {
         return new WatchedCore(ports, settings, (fail, operation) => {
+          this.#requests++;
           if (operation !== undefined) this.#history?.watch(name, operation);
           if (!this.#programs.isRunning && !this.#isClosed) this.#stalled.add(fail);
         });
@@ -186,6 +204,30 @@ export class TestCluster implements Disposable {
     }
     this.#stalled.clear();
     return this.#programs.run(() => this.#programs.sleep(ms), ms + 1);
+  }
+
+  /**
+   * Like `advance`, but skips the periods in which the application is idle, so that days pass quickly. Each occurrence
+   * of a schedule and each delayed job runs at its time. Held leases can expire. It does not count towards `withinMs`.
+   */
+  async jump(ms: number): Promise<void> {
+    this.#checkOpen();
+    checkJump(ms, this.now());
+    if (this.#isJumping)
+      throw new UsageError('another jump has not ended: await it, and use advance to sleep');
+    const jump = new Jump(this.#cluster, this.#programs, {
+      requests: () => this.#requests,
+      openCalls: () => this.#openCount,
+      hasStorm: () => this.#cluster.world.time.monoMs() <= this.#stormEndMs,
+    });
+    this.#stalled.clear();
+    this.#programs.exempt(ms);
+    this.#isJumping = true;
+    try {
+      await this.#programs.run(() => jump.run(ms), 1);
+    } finally {
+      this.#isJumping = false;
+    }
   }
 
   /** Returns virtual ms since the Unix epoch. Use it instead of `Date.now()`. */
@@ -302,6 +344,7 @@ export class TestCluster implements Disposable {
     }
     wholeNumber('a storm', ms, 1, 3_600_000);
     this.#act(() => planStorm(this.#cluster, ++this.#storms, ms, kinds), `a storm of ${ms} ms`);
+    this.#stormEndMs = Math.max(this.#stormEndMs, this.#cluster.world.time.monoMs() + ms);
     await this.advance(ms);
     this.recover();
   }
@@ -445,7 +488,7 @@ function closed(): UsageError {
 }
 
 limitArguments<Omit<TestCluster, 'powerCut' | 'partition'>>(TestCluster.prototype, {
-  async: { run: 2, advance: 1, storm: 2 },
+  async: { run: 2, advance: 1, jump: 1, storm: 2 },
   sync: {
     client: 1,
     now: 0,

@@ -10,7 +10,7 @@ export class NodeClock implements Clock {
   readonly time: VirtualTime;
   readonly #ownRate: number;
   #rate: number;
-  /** Number of rate changes and suspensions. */
+  /** Number of rate changes, suspensions and skips. */
   changes = 0;
   #origin: number;
   #wallOffset: number;
@@ -94,6 +94,12 @@ export class NodeClock implements Clock {
     this.#rate = rate;
   }
 
+  /** Follows a skip of the simulation's time by `ms`, which this clock counts without drift. */
+  skipped(ms: number): void {
+    this.changes++;
+    this.#origin += ms * (1 - this.#rate);
+  }
+
   wallMs(): number {
     return this.monoMs() + this.#wallOffset;
   }
@@ -104,7 +110,9 @@ export class NodeClock implements Clock {
 }
 
 /** A multiplication by the rate may round down by this much; a timer must never come early on its own clock. */
-const ROUNDING_MS = 1e-6;
+function roundingMs({ time }: NodeClock): number {
+  return Math.max(1e-6, 4 * Number.EPSILON * time.monoMs());
+}
 
 /** The timers of one process. They follow the machine's clock and fire only while the process is alive. */
 export class NodeTimers implements Timers {
@@ -138,7 +146,7 @@ export class NodeTimers implements Timers {
       return;
     }
     const leftMs = dueMs - this.#clock.monoMs();
-    if (leftMs <= ROUNDING_MS) {
+    if (leftMs <= roundingMs(this.#clock)) {
       this.#rescheduled.delete(id);
       this.#enter(id, callback);
       return;
@@ -164,7 +172,8 @@ export class NodeTimers implements Timers {
     const { rate } = this.#clock;
     if (delayMs <= 0) return delayMs;
     // Adding a shorter delay to the time may leave it unchanged, and a caller that waits for the rest would never end.
-    return rate === 1 ? Math.max(delayMs, ROUNDING_MS) : delayMs / rate + ROUNDING_MS;
+    const leastMs = roundingMs(this.#clock);
+    return rate === 1 ? Math.max(delayMs, leastMs) : delayMs / rate + leastMs;
   }
 
   clear(id: TimerId): void {

@@ -23,7 +23,7 @@ import { WatchedTime } from './watched-time.ts';
 export class SimWorld {
   readonly seed: number;
   readonly random: Prng;
-  readonly time: VirtualTime = new WatchedTime();
+  readonly time: VirtualTime;
   readonly events: EventLog;
   readonly links: SimLinks;
   readonly hub: MemoryNetworkHub;
@@ -52,7 +52,8 @@ export class SimWorld {
   readonly recordListeners: ((change: RecordChange) => void)[] = [];
   readonly logListeners: ((node: string, event: string, fields: LogFields) => void)[] = [];
 
-  constructor(seed: number) {
+  constructor(seed: number, wallMs?: number) {
+    this.time = new WatchedTime(wallMs);
     this.seed = seed;
     this.random = new Prng(seed);
     this.failpoints = new SimFailpoints(this.random.fork('rare'));

@@ -9,6 +9,7 @@ import { contention } from './contention.ts';
 import { doublings } from './doublings.ts';
 import { durability } from './durability.ts';
 import { expiry } from './expiry.ts';
+import { jumps } from './jumps.ts';
 import { keyRanges } from './key-ranges.ts';
 import { leases } from './leases.ts';
 import { lineage } from './lineage.ts';
@@ -61,6 +62,7 @@ export const sabotages: readonly Sabotage[] = [
   ...admission,
   ...transactions,
   ...callArguments,
+  ...jumps,
   ...absenceMarks,
   ...contention,
   ...atomicReads,

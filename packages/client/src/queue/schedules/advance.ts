@@ -32,12 +32,22 @@ const PAUSE_MS_MAX = 60_000;
 /** A replaced declaration applies again if the lease is this much overdue. That covers the longest pause after an error. */
 const OVERDUE_MS = 30_000;
 
-/** What a process has found in the record. `wakeAt` is the cluster's time of its next call. */
+/**
+ * What a process has found in the record. `wakeAt` is the cluster's time of its next call. The calls before `dueAt` can be
+ * omitted if no other process runs either.
+ */
 export type Step =
-  | { readonly state: 'current'; readonly wakeAt: number; readonly at: number; readonly declared: number }
+  | {
+      readonly state: 'current';
+      readonly wakeAt: number;
+      readonly dueAt: number;
+      readonly at: number;
+      readonly declared: number;
+    }
   | {
       readonly state: 'replaced';
       readonly wakeAt: number;
+      readonly dueAt: number;
       readonly lease: ScheduleLease;
       readonly resumeAt: number;
     }
@@ -106,7 +116,8 @@ export class ScheduleAdvancer {
     const { rule } = recurrence;
     let found = stored ?? { rule, since: this.#from, at: 0 };
     if (this.#needsReset(found, now)) found = { rule, since: now, at: now };
-    const wakeAt = Math.min(recurrence.next(now), now + PAUSE_MS_MAX);
+    const dueAt = recurrence.next(now);
+    const wakeAt = Math.min(dueAt, now + PAUSE_MS_MAX);
     // Version 0.8.0 drops the digest and the lease when it writes, so a process remembers whether it was replaced or has replaced another.
     const isSameData = found.digest === undefined ? last?.state !== 'replaced' : found.digest === digest;
     const isOwn = found.rule === rule && isSameData;
@@ -121,7 +132,13 @@ export class ScheduleAdvancer {
           ? last.resumeAt
           : Math.min(Math.max(other.until, now), now + PAUSE_MS_MAX) + OVERDUE_MS;
       if (now < resumeAt)
-        return { state: 'replaced', wakeAt: Math.min(wakeAt, resumeAt), lease: other, resumeAt };
+        return {
+          state: 'replaced',
+          wakeAt: Math.min(wakeAt, resumeAt),
+          dueAt: Math.min(dueAt, resumeAt),
+          lease: other,
+          resumeAt,
+        };
     }
 
     const record = {
@@ -133,7 +150,7 @@ export class ScheduleAdvancer {
         : undefined,
     };
     if (stored === undefined || encode(record) !== encode(stored)) tx.put(this.#key, encode(record));
-    return { state: 'current', wakeAt, at: record.at, declared };
+    return { state: 'current', wakeAt, dueAt, at: record.at, declared };
   }
 
   async #addDue(tx: Tx, record: ScheduleRecord, now: number): Promise<ScheduleRecord> {

@@ -7,6 +7,7 @@ import { ClosedError, errorOf } from '../../errors.ts';
 import { limitArguments } from '../../options/check.ts';
 import { printError, warnOnce } from '../../warnings.ts';
 import { SCHEDULES } from '../layout.ts';
+import { type Planner, plannersOf } from '../planners.ts';
 import { backoffMs, clusterNow } from '../time.ts';
 import { ScheduleAdvancer } from './advance.ts';
 import type { Declaration } from './declaration.ts';
@@ -34,6 +35,8 @@ export class Schedule implements JobSchedule {
   readonly #done: Promise<void>;
   /** The kinds of errors that have been printed since the last success. */
   readonly #printed = new Set<string>();
+  /** The cluster's time before which nothing is lost if the schedule does not run. */
+  #dueAt = 0;
 
   constructor(scope: Scope, declaration: Declaration) {
     this.#scope = scope;
@@ -49,9 +52,16 @@ export class Schedule implements JobSchedule {
     const replaced = closeSchedule(scope, name);
     const schedules = running.get(scope.core) ?? new Map<string, Schedule>();
     running.set(scope.core, schedules.set(key, this));
+    const planner: Planner = {
+      hasRunningJobs: () => false,
+      isWatching: () => false,
+      dueAt: async () => this.#dueAt,
+    };
+    plannersOf(scope.core).add(planner);
     this.#done = this.#run(replaced).then(() => {
       if (schedules.get(key) === this) schedules.delete(key);
       delayDrain(scope.core, drain, false);
+      plannersOf(scope.core).delete(planner);
       ignoreClose();
     });
   }
@@ -84,6 +94,7 @@ export class Schedule implements JobSchedule {
         if (step.state === 'removed') return;
         if (wasReplaced && step.state === 'current') this.#warnOfReturn();
         wasReplaced = step.state === 'replaced';
+        this.#dueAt = step.dueAt;
         const tookMs = Math.floor(scope.core.ports.clock.monoMs() - startMs);
         pauseMs = Math.max(0, step.wakeAt - now - tookMs);
         failures = 0;
