@@ -2,7 +2,6 @@ import { compareBytes, keyAfter, must, Scratch, startsWithBytes } from '@flotill
 import type { StateView } from '@flotilla/ports';
 import type { Read } from '@flotilla/wire';
 import type { ReadContext } from '../commands/shard-reads.ts';
-import { keyUnder } from '../records/keys.ts';
 import { recordValueBytes } from '../records/record-format.ts';
 import type { Shard } from '../shards/shard.ts';
 import { CacheCheck } from './cache-check.ts';
@@ -22,6 +21,8 @@ const SKIP_BYTES = 4;
 type Visitor = (shard: Shard, name: Uint8Array, record: Uint8Array, isLarge: boolean) => boolean;
 
 const largeRecord = new Scratch();
+/** An array of more than 64 bytes for each key would cost more than the rest of its visit. */
+const visitedKey = new Scratch();
 
 /** Answers scans and counts from the range cache of a group. */
 export class CachedReads {
@@ -63,12 +64,14 @@ export class CachedReads {
       scan: (from, to, visit, options) => {
         let last: Uint8Array | undefined;
         const isCached = this.#visit(store, read, [shard], context, (_shard, name, record, isLarge) => {
-          const key = keyUnder(shard.recordHead, name);
+          const key = visitedKey.take(shard.recordHead.length + name.length);
+          key.set(shard.recordHead);
+          key.set(name, shard.recordHead.length);
           last = key;
           return visit(key, record, isLarge ? () => must(store.get(key), 'a cached record') : undefined);
         });
         if (isCached) return;
-        if (read.reverse) store.scan(from, last ?? to, visit, options);
+        if (read.reverse) store.scan(from, last?.slice() ?? to, visit, options);
         else store.scan(last === undefined ? from : keyAfter(last), to, visit, options);
       },
     };
