@@ -22,8 +22,8 @@ export interface MappedRange {
 
 export interface MappedRecords {
   readonly guard: KeyRecord | undefined;
-  /** In scan order. There are fewer than `limit` only if the range has no more. */
-  readonly entries: { readonly key: string; readonly record: KeyRecord | undefined }[];
+  /** In scan order. There are fewer than `limit` only if the range has no more. `id` is the value of an entry. */
+  readonly entries: { readonly key: string; readonly id: string; readonly record: KeyRecord | undefined }[];
 }
 
 /** It is routed by the start of its range, so the client repeats it after a move or a split. */
@@ -104,12 +104,13 @@ export async function scanMapped(
   const prefix = keys.visible(recordPrefix);
   return {
     guard: guard.version === 0 ? undefined : recordOf(keys.visible(guardKey), range.guard, guard),
-    entries: entries.map((entry) => ({
-      key: textOf(keys.visible(entry.key)),
-      record:
+    entries: entries.map((entry) => {
+      const id = textOf(entry.name);
+      const record =
         entry.version === 0
           ? undefined
-          : recordOf(concatBytes(prefix, entry.name), range.recordPrefix + textOf(entry.name), entry),
-    })),
+          : recordOf(concatBytes(prefix, entry.name), range.recordPrefix + id, entry);
+      return { key: textOf(keys.visible(entry.key)), id, record };
+    }),
   };
 }

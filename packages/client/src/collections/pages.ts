@@ -1,5 +1,6 @@
 import { limits } from '@flotilla/wire';
 import { scan } from '../calls/ranges.ts';
+import { scanMapped } from '../calls/scan-mapped.ts';
 import { get } from '../calls/single-key.ts';
 import type { TimeLimit } from '../calls/time-limit.ts';
 import { InvalidArgumentError, InvalidValueError } from '../errors.ts';
@@ -117,7 +118,13 @@ async function recordsAtOnce(
 
 /** Reads the entries of a partition and their records in one round trip. Returns undefined if the stores cannot. */
 async function entriesAtOnce(model: Model, query: PageQuery, limit: TimeLimit): Promise<Rows | undefined> {
-  return (await firstKey(model.scope, query.prefix, limit.next())) === undefined ? NO_ROWS : undefined;
+  const { prefix, range } = query;
+  const mapped = { ...range, guard: DEFINITION, recordPrefix: RECORDS };
+  const page = await scanMapped(partitionScope(model.scope, prefix), mapped, limit.next());
+  if (page === undefined) return undefined;
+  if (page.guard !== undefined) return { index: readyIndex(model, query, page.guard), rows: page.entries };
+  // Without a definition, the partition is empty or incomplete.
+  return (await firstKey(model.scope, prefix, limit.next())) === undefined ? NO_ROWS : undefined;
 }
 
 export async function rowsNow(model: Model, query: PageQuery, limit: TimeLimit): Promise<Rows> {
