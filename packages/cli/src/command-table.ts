@@ -21,6 +21,7 @@ import { adviseCommand } from './monitor/advise/command.ts';
 import { debugCommand } from './monitor/debug/command.ts';
 import { evidenceCommand } from './monitor/evidence.ts';
 import { healthCommands } from './monitor/status-commands.ts';
+import { duCommand } from './monitor/usage/du.ts';
 import { verifyCommand } from './monitor/verify.ts';
 import { backupCommand } from './recovery/backup/command.ts';
 import { dumpCommand } from './recovery/dump/dump.ts';
@@ -48,7 +49,7 @@ export const commandTable: readonly Section[] = [
   },
   {
     heading: 'Monitor a cluster',
-    commands: [...healthCommands, adviseCommand, verifyCommand, evidenceCommand, debugCommand],
+    commands: [...healthCommands, duCommand, adviseCommand, verifyCommand, evidenceCommand, debugCommand],
   },
   {
     heading: 'Manage groups and shards',

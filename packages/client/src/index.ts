@@ -1,6 +1,7 @@
 export type { Outcome, PlacementPolicy, PlacementScope, Retry } from '@flotilla/base';
 export { FlotillaError } from '@flotilla/base';
 export type {
+  BusyTag,
   ChangeResult,
   ClusterConfig,
   ClusterHealth,
@@ -9,6 +10,8 @@ export type {
   ConfigSummary,
   ContendedKey,
   CopyLimit,
+  DiskParts,
+  DiskUse,
   FaultTolerance,
   GroupStatus,
   HotShard,
@@ -36,6 +39,7 @@ export type {
   StoreStatus,
   StoreUpgradeStatus,
   Suspicion,
+  TagLoad,
   TierStatus,
   UnsplitShard,
   UpgradeStatus,

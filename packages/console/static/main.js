@@ -17,11 +17,12 @@ import { StoreList } from './store-list.js';
 import { storeRows } from './store-rows.js';
 import { SHORT_ROWS } from './table.js';
 import { showTime } from './time.js';
+import { showUsage } from './usage.js';
 import { showUsers } from './users.js';
 
 /**
  * The page is rendered from the latest view, the recent history and the URL fragment, which is empty or one of
- * `#group=GID`, `#store`, `#store=ID`, `#queues` and `#keys=PREFIX&delimiter=TEXT&after=KEY&record=KEY`.
+ * `#group=GID`, `#store`, `#store=ID`, `#queues`, `#usage` and `#keys=PREFIX&delimiter=TEXT&after=KEY&record=KEY`.
  */
 
 /** @type {ClusterView | undefined} */
@@ -39,23 +40,24 @@ function fragment() {
 }
 
 function currentPage() {
-  return ['store', 'keys', 'queues'].find((name) => fragment().has(name)) ?? 'overview';
+  return ['store', 'keys', 'queues', 'usage'].find((name) => fragment().has(name)) ?? 'overview';
 }
 
 function draw() {
   const page = currentPage();
-  for (const name of ['overview', 'store', 'keys', 'queues']) {
+  for (const name of ['overview', 'store', 'keys', 'queues', 'usage']) {
     byId(`${name}-page`).hidden = name !== page;
     byId(`${name}-link`).ariaCurrent = name === page ? 'page' : null;
   }
   const storeId = fragment().get('store');
   byId('all-stores').hidden = storeId !== '';
   byId('one-store').hidden = !storeId;
-  byId('summary').hidden = page === 'keys' || page === 'queues' || storeId === '';
+  byId('summary').hidden = page !== 'overview' && !storeId;
   // No request is sent before the store has accepted the credential.
   if (view === undefined || past === undefined) return;
   showKeys(page === 'keys' ? fragment() : undefined);
   void showQueues(page === 'queues');
+  void showUsage(page === 'usage');
   const spanMs = Number(span.value);
   const stores = storeRows(view, past.columns.at(-1)?.traffic);
   if (storeId) showStore(view, stores, storeId, spanMs);

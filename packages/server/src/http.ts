@@ -73,6 +73,9 @@ const routes: Readonly<Record<string, Handler>> = {
   '/client/keys': async (handlers, request) => json(await handlers.console.keys(request)),
   '/client/value': async (handlers, request) => json(await handlers.console.value(request)),
   '/client/queues': async (handlers, request) => json(await handlers.console.queues(request)),
+  '/client/tags': async (handlers, request) => json(await handlers.console.usage('tags', request)),
+  '/client/sizes': async (handlers, request) => json(await handlers.console.usage('sizes', request)),
+  '/client/disk': async (handlers, request) => json(await handlers.console.usage('disk', request)),
 } satisfies Record<Exclude<Route, SocketPath>, Handler>;
 
 function json(value: unknown): Reply {

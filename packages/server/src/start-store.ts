@@ -3,7 +3,7 @@ import { createRequire } from 'node:module';
 import { availableParallelism } from 'node:os';
 import { withPath } from '@flotilla/base';
 import type { Hasher, LogSink, Socket, SocketHandler, SocketPath } from '@flotilla/ports';
-import { type DataDirectory, openFilesLimit, stateSizesOf } from '@flotilla/storage';
+import { type DataDirectory, fileSizesOf, openFilesLimit, stateSizesOf } from '@flotilla/storage';
 import { memorySharesOf, StoreNode, savedConfig } from '@flotilla/store';
 import {
   MsgpackControlCodec,
@@ -351,6 +351,7 @@ async function compose(
       },
       onFatal: fatal,
       processUsage,
+      fileSizes: () => fileSizesOf(directory.path),
       cores: availableParallelism(),
       busyMs: () => performance.eventLoopUtilization().active,
       conditionSources: [

@@ -4,6 +4,7 @@ export { openDataDirectory } from './datadir/data-directory.ts';
 export type { DirectoryHealth } from './datadir/directory-health.ts';
 export { SampledDiskSpace } from './datadir/disk-space.ts';
 export { DataDirectoryError } from './datadir/errors.ts';
+export { fileSizesOf } from './datadir/file-sizes.ts';
 export type { StoreIdentity } from './datadir/identity.ts';
 export { requireIdentity, STORAGE_FORMAT_VERSION } from './datadir/identity.ts';
 export { pathExists } from './datadir/path-exists.ts';

@@ -2,6 +2,7 @@ import type { StoreId } from '@flotilla/base';
 import type { HostOptions, HostPorts, HostTuning } from '@flotilla/host';
 import type { RangeCacheOptions } from '@flotilla/kv';
 import type { Compressor, ControlCodec, OpenObjectStore, Signing, StateCompactor } from '@flotilla/ports';
+import type { DiskParts } from '@flotilla/wire';
 import type { ShardLayout } from '@flotilla/wire/internal/shard-map';
 import type { ConditionSource } from './admin/conditions.ts';
 import type { ProcessUsage } from './admin/status/usage.ts';
@@ -92,6 +93,8 @@ export interface StoreOptions {
   readonly conditionSources?: readonly ConditionSource[];
   /** Measures the process, for the console. */
   readonly processUsage?: () => ProcessUsage;
+  /** Measures the files of the data directory other than tables. */
+  readonly fileSizes?: () => Pick<DiskParts, 'log' | 'reserve' | 'other'>;
   /** Total time that the event loop has been busy, for admission, balancing and the load history. */
   readonly busyMs?: () => number;
   /** The cores that the process may use. Default: 1. */

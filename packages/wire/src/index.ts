@@ -1,6 +1,7 @@
 export * from './admin/cluster-view.ts';
 export * from './admin/compaction.ts';
 export * from './admin/contention.ts';
+export * from './admin/disk-use.ts';
 export * from './admin/envelope.ts';
 export * from './admin/evidence.ts';
 export * from './admin/key-browser.ts';
@@ -36,6 +37,7 @@ export {
 export type { ShardInfo } from './admin/shard-list.ts';
 export type { StandbyStatus } from './admin/standby-status.ts';
 export * from './admin/status.ts';
+export * from './admin/tag-load.ts';
 export * from './admin/tiering.ts';
 export * from './admin/traffic-history.ts';
 export * from './admin/transitions.ts';

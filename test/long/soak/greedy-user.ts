@@ -20,6 +20,7 @@ export async function greedyUser({ db, deployment }: Context): Promise<void> {
   const load = together(CALLERS, async (caller) => {
     while (!isStopped) {
       await greedy.put(`${PREFIX}${caller}`, randomBytes(caller % 10 === 0 ? 50_000 : 100), PATIENT);
+      await greedy.get(`${PREFIX}{${name}}`, PATIENT);
       await greedy.count({ prefix: PREFIX, ...PATIENT });
     }
   });
@@ -29,6 +30,8 @@ export async function greedyUser({ db, deployment }: Context): Promise<void> {
       await db.put('soak/light', `${round}`);
       assert.equal((await db.get('soak/light'))?.text(), `${round}`);
     }
+    for (let round = 0; !(await deployment.flotilla('top', '--tags')).includes(`{${name}}`); round++)
+      assert(round < 50, 'top --tags does not show the tag of the greedy user');
   };
   await Promise.all([
     load,
@@ -36,6 +39,9 @@ export async function greedyUser({ db, deployment }: Context): Promise<void> {
       isStopped = true;
     }),
   ]);
+  const { total, disk } = JSON.parse(await deployment.flotilla('du', PREFIX, '--json'));
+  assert.equal(total.keys, CALLERS);
+  assert(total.bytes > (CALLERS / 10) * 50_000 && disk.parts.log > 0, 'du does not show the bytes');
   await deployment.flotilla('user', 'limit', name, '--bytes', '1KiB');
   await assert.rejects(async () => {
     for (let call = 0; call < 1_000; call++) await greedy.get(`${PREFIX}0`);

@@ -37,6 +37,9 @@ const statuses: Record<Route | '/console', readonly number[]> = {
   '/client/keys': [401, 401, 403, 400],
   '/client/value': [401, 401, 403, 400],
   '/client/queues': [401, 401, 403, 400],
+  '/client/tags': [401, 401, 403, 400],
+  '/client/sizes': [401, 401, 403, 400],
+  '/client/disk': [401, 401, 403, 400],
 };
 
 afterAll(async () => {

@@ -55,9 +55,11 @@ export class ConsoleFixture {
       return table;
     }
     const response =
-      route === 'keys'
-        ? this.#browser.page(caller, Object.fromEntries(parameters))
-        : this.#browser.record(caller, parameters.get('key'));
+      route === 'tags' || route === 'sizes' || route === 'disk'
+        ? this.#browser.usage(caller, route, parameters as Map<string, Uint8Array>)
+        : route === 'keys'
+          ? this.#browser.page(caller, Object.fromEntries(parameters))
+          : this.#browser.record(caller, parameters.get('key'));
     await this.cluster.drive(async () => void (await response));
     return response;
   }

@@ -2,7 +2,7 @@ import { quote } from '@flotilla/base';
 import type { ClusterStatus } from '@flotilla/client';
 import { parseDuration } from '@flotilla/server/texts';
 import { scaleAdvice } from '../cluster/scale/advice.ts';
-import { type CommandSpec, defineCommand } from '../framework/command-spec.ts';
+import { type CommandSpec, type Context, defineCommand } from '../framework/command-spec.ts';
 import { CommandFailure, ExitCode, QuietExit } from '../framework/failure.ts';
 import { untilSignal } from '../framework/signals/until-signal.ts';
 import { backupAdvice } from './health/backup-advice.ts';
@@ -13,7 +13,8 @@ import { hotShardAdvice } from './health/hot-shard.ts';
 import { pinAdvice } from './health/pin-advice.ts';
 import { exitCodes, statusLines } from './health/status-text.ts';
 import { topLines } from './health/top-text.ts';
-import { watchTop } from './health/watch-top.ts';
+import { type TopSource, watchTop } from './health/watch-top.ts';
+import { tagJson, tagLines } from './usage/tag-text.ts';
 
 /** Commands that report cluster health. */
 
@@ -81,42 +82,50 @@ function intervalOf(text: string): number {
   throw new CommandFailure(`--interval: ${quote(text)} is too short: use ${INTERVAL_MS_MIN}ms or more`);
 }
 
+/** What `top` polls, and how it prints that. */
+interface TopView<T> extends Pick<TopSource<T>, 'lines'> {
+  readonly poll: (options: { readonly signal?: AbortSignal }) => Promise<T>;
+  readonly json: (value: T) => object;
+}
+
+async function showTop<T>({ output }: Context, intervalMs: number, view: TopView<T>): Promise<void> {
+  const { terminal, json } = output;
+  const { lines } = view;
+  if (terminal === undefined && !json) {
+    // The output is redirected, so print once.
+    const size = { columns: Number.POSITIVE_INFINITY, rows: Number.POSITIVE_INFINITY };
+    for (const line of lines(await view.poll({}), size, '')) await output.line(line);
+    return;
+  }
+  await untilSignal((signal) =>
+    watchTop(
+      { signal, poll: () => view.poll({ signal }), lines, intervalMs, isOutputOpen: () => !output.closed },
+      terminal ??
+        (async (found) => {
+          await output.value({ atMs: Date.now(), ...view.json(found) });
+          await output.flush();
+        }),
+    ),
+  );
+}
+
 const top = defineCommand({
   usage: 'top',
-  summary: 'monitor stores, users, groups and the busiest shards; with --json, one line per refresh',
-  examples: ['top', 'top --interval 5s --json'],
-  flags: { interval: ['--interval <time>', 'refresh interval', { default: '1s', parse: intervalOf }] },
-  async run(context, _args, options) {
-    const { output } = context;
-    const intervalMs = options.interval;
-    const database = await context.database();
-    const { terminal, json } = output;
-    if (terminal === undefined && !json) {
-      // The output is redirected, so print once.
-      const found = await database.admin.status();
-      for (const line of topLines(found, {
-        columns: Number.POSITIVE_INFINITY,
-        rows: Number.POSITIVE_INFINITY,
-      })) {
-        await output.line(line);
-      }
-      return;
-    }
-    await untilSignal((signal) =>
-      watchTop(
-        {
-          signal,
-          poll: () => database.admin.status({ signal }),
-          intervalMs,
-          isOutputOpen: () => !output.closed,
-        },
-        terminal ??
-          (async (found) => {
-            await output.value({ atMs: Date.now(), ...found });
-            await output.flush();
-          }),
-      ),
-    );
+  summary: 'monitor stores, users, groups and the busiest shards or tags; with --json, one line per refresh',
+  examples: ['top', 'top --tags --interval 5s --json'],
+  flags: {
+    interval: ['--interval <time>', 'refresh interval', { default: '1s', parse: intervalOf }],
+    tags: ['--tags', 'show the busiest hash tags, with their rates and latency'],
+  },
+  async run(context, _args, { interval, tags }) {
+    const { admin } = await context.database();
+    await (tags
+      ? showTop(context, interval, { poll: (call) => admin.tagLoad(call), lines: tagLines, json: tagJson })
+      : showTop(context, interval, {
+          poll: (call) => admin.status(call),
+          lines: topLines,
+          json: (all) => all,
+        }));
   },
 });
 

@@ -3,7 +3,7 @@ import { shellFlags } from './flags.ts';
 
 export const shellCommand = defineCommand({
   usage: 'shell',
-  summary: 'run commands on one connection, with history and completion, or from standard input',
+  summary: 'run commands on one connection, at a prompt or from standard input',
   examples: ['shell', 'shell --json < commands.txt'],
   input: ['One command per line. Quotes, backslashes and # work as in a POSIX shell.'],
   flags: shellFlags,

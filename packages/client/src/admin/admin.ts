@@ -10,6 +10,7 @@ import {
   type ColdCheck,
   type ConfigSummary,
   type ContendedKey,
+  type DiskUse,
   decodeLoadHistory,
   type KeySample,
   type LoadHistory,
@@ -21,6 +22,7 @@ import {
   readConfig,
   type ShardInfo,
   type StatusPage,
+  type TagLoad,
   type TierStatus,
   type UpgradeStatus,
 } from '@flotilla/wire';
@@ -229,6 +231,16 @@ export class Admin {
   /** Returns the keys for which transactions waited most in about the last minute, among those that the user may read. */
   async contendedKeys(options: CallOptions = {}): Promise<readonly ContendedKey[]> {
     return (await this.#call('contention', {}, options)).keys;
+  }
+
+  /** Samples the requests of all stores for a second, and returns the busiest hash tags. Only keys that the user may read count. */
+  tagLoad(options: CallOptions = {}): Promise<TagLoad> {
+    return this.#call('tagLoad', {}, options);
+  }
+
+  /** Returns what uses the space in the data directories of all stores. */
+  diskUse(options: CallOptions = {}): Promise<DiskUse> {
+    return this.#call('diskUse', {}, options);
   }
 
   /**
@@ -673,6 +685,8 @@ limitArguments(Admin.prototype, {
     cancelSplit: 1,
     sampleKeys: 2,
     contendedKeys: 1,
+    tagLoad: 1,
+    diskUse: 1,
     queues: 1,
     evidence: 1,
     pause: 2,

@@ -28,7 +28,7 @@ describe('get', () => {
 
   test('of an unknown kind or shard is refused', () => {
     const rig = KvRig.serving();
-    expect(rig.read({ kind: 9 as ReadKind, key: bytes('k') }).status).toBe(Status.refused);
+    expect(rig.read({ kind: 15 as ReadKind, key: bytes('k') }).status).toBe(Status.refused);
     expect(rig.read({ kind: ReadKind.get, shard: 77, key: bytes('k') }).status).toBe(Status.refused);
   });
 });

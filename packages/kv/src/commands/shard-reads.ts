@@ -249,15 +249,23 @@ export function returnsValues({ kind }: Read): boolean {
   return kind === ReadKind.scan || kind === ReadKind.scanWithTtl;
 }
 
-function scannedValue(kind: ReadKind, record: Uint8Array): Uint8Array {
+function scannedValue(kind: ReadKind, record: Uint8Array, unread: number): Uint8Array {
   if (kind === ReadKind.scanKeys) return EMPTY_BYTES;
+  if (kind === ReadKind.scanSizes) {
+    const size = new Writer(4);
+    size.u32(unread > 0 ? unread : recordValueBytes(record));
+    return size.take();
+  }
   if (kind !== ReadKind.scanExpiries) return valueOrPlaceholder(record);
   const time = new Writer(8);
   time.u53(recordExpiresAt(record));
   return time.take();
 }
 
-/** Adds a stored record to a page. Its remaining TTL is counted from `nowMs`. The page of a dry run stays empty, because nobody reads it. */
+/**
+ * Adds a stored record to a page. Its remaining TTL is counted from `nowMs`. The page of a dry run stays empty, because nobody reads it.
+ * If the record is only a head, `unread` is the length of its value.
+ */
 export function writeScanned(
   out: Writer,
   read: Read,
@@ -265,10 +273,11 @@ export function writeScanned(
   record: Uint8Array,
   nowMs: number,
   context: ReadContext | undefined,
+  unread = 0,
 ): void {
   if (context?.isDryRun === true) return;
   const { kind } = read;
-  const value = scannedValue(kind, record);
+  const value = scannedValue(kind, record, unread);
   writePageRecord(out, name, recordVersion(record), recordCreateVersion(record), value);
   if (returnsValues(read)) noteHole(context?.holes, out, name, record);
   if (kind === ReadKind.scan) return;

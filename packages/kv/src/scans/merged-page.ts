@@ -101,7 +101,15 @@ export class MergedPage {
     // The head may be from an earlier step.
     if (record === undefined || (wanted > 0 && recordVersion(record) !== recordVersion(head))) return false;
     const before = out.length;
-    writeScanned(out, read, name, record, Math.max(this.#group.timeOf(shard), this.#clockMs), this.#context);
+    writeScanned(
+      out,
+      read,
+      name,
+      record,
+      Math.max(this.#group.timeOf(shard), this.#clockMs),
+      this.#context,
+      unread,
+    );
     shard.trafficBytes += out.length - before;
     if (this.#stamp !== undefined)
       this.#stamp.expiresAt = earlierExpiry(this.#stamp.expiresAt, recordExpiresAt(record));

@@ -19,6 +19,9 @@ const routeRules = {
   '/client/keys': 'monitor',
   '/client/value': 'monitor',
   '/client/queues': 'monitor',
+  '/client/tags': 'monitor',
+  '/client/sizes': 'monitor',
+  '/client/disk': 'monitor',
 } as const;
 
 export type Route = keyof typeof routeRules;

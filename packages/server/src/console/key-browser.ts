@@ -10,11 +10,12 @@ import {
 import type { Credential } from '@flotilla/ports';
 import type { StoreNode } from '@flotilla/store';
 import { MemoryNetworkHub } from '@flotilla/transport';
-import type { BrowsedKey, BrowsedPage, BrowsedRecord, ValuePreview } from '@flotilla/wire';
+import type { BrowsedKey, BrowsedPage, BrowsedRecord, UsageTable, ValuePreview } from '@flotilla/wire';
 import { shardMapOf } from '@flotilla/wire/internal/shard-map';
 import { HttpError } from '../http-error.ts';
 import { type KeyQuery, listKeys } from './key-listing.ts';
 import { readableKeys } from './readable-keys.ts';
+import { type UsageQuery, type UsageTableName, usageTables } from './usage-tables.ts';
 
 /** A page reads no larger values. */
 const PREVIEWED_BYTES_MAX = 4_096;
@@ -84,6 +85,10 @@ export class KeyBrowser {
       const value = Buffer.from(record.value).toString('base64');
       return { ...this.#describe(record, ttl), createVersion: record.createVersion, value };
     });
+  }
+
+  usage(caller: KeyCaller, table: UsageTableName, query: UsageQuery): Promise<UsageTable> {
+    return this.#asClient(caller, (db) => usageTables[table](db, query, this.#ports.clock));
   }
 
   /** Delivers no further requests to the store. */

@@ -2,13 +2,14 @@ import type { IncomingMessage } from 'node:http';
 import type { Clock, Credential } from '@flotilla/ports';
 import type { StoreNode } from '@flotilla/store';
 import { formatAddress } from '@flotilla/transport';
-import type { BrowsedPage, BrowsedRecord, LoadColumn, TrafficHistory } from '@flotilla/wire';
+import type { BrowsedPage, BrowsedRecord, LoadColumn, TrafficHistory, UsageTable } from '@flotilla/wire';
 import type { QueueList, QueueTable } from '@flotilla/wire/internal/work-queues';
 import { HttpError } from '../http-error.ts';
 import type { KeyBrowser, KeyCaller } from './key-browser.ts';
 import { keyQueryOf } from './key-request.ts';
 import { queueTable } from './queue-table.ts';
 import { recordedColumns } from './recorded-columns.ts';
+import type { UsageTableName } from './usage-tables.ts';
 
 /** The data that the console's pages request over HTTP. */
 export interface ConsoleRoutes {
@@ -16,6 +17,7 @@ export interface ConsoleRoutes {
   keys(request: IncomingMessage): Promise<BrowsedPage>;
   value(request: IncomingMessage): Promise<BrowsedRecord>;
   queues(request: IncomingMessage): Promise<QueueTable>;
+  usage(table: UsageTableName, request: IncomingMessage): Promise<UsageTable>;
   /** Returns the rights of a request for the names of keys. */
   accessOf(request: IncomingMessage): ReturnType<StoreNode['accessOf']>;
   /** The last hour of one store. */
@@ -51,6 +53,9 @@ export function consoleRoutes(options: ConsoleRouteOptions): ConsoleRoutes {
       keyQueryOf(request.headers);
       const access = node.accessOf(callerOf(request));
       return queueTable(await new Promise<QueueList>((resolve) => node.queues(access, resolve)));
+    },
+    usage(table, request) {
+      return browser.usage(callerOf(request), table, keyQueryOf(request.headers));
     },
     accessOf(request) {
       return node.accessOf(callerOf(request));

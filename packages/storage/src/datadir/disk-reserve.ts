@@ -7,7 +7,7 @@ import type { TableSpace } from '../lsm/ports.ts';
 import { isOutOfSpace } from '../out-of-space.ts';
 import { availableBytesOf, SampledDiskSpace } from './disk-space.ts';
 
-const FILE_NAME = 'reserve';
+export const RESERVE_FILE = 'reserve';
 const RESIZE_MS = 1_000;
 const RETRY_MS = 100;
 /** A writer that has not run out of space again for this long no longer counts as waiting for it. */
@@ -39,7 +39,7 @@ export class DiskReserve extends SampledDiskSpace implements SpaceRetry, TableSp
 
   constructor(directory: string) {
     super(directory);
-    this.#path = join(directory, FILE_NAME);
+    this.#path = join(directory, RESERVE_FILE);
     this.#bytes = sizeOf(this.#path);
   }
 
@@ -148,7 +148,7 @@ export class DiskReserve extends SampledDiskSpace implements SpaceRetry, TableSp
 /** On a full disk, frees space for the lock and the small files that a store writes when it starts. */
 export function makeRoomToStart(directory: string): void {
   const missing = reserveLimits.startBytes - availableBytesOf(statfsSync(directory));
-  if (missing > 0) shorten(join(directory, FILE_NAME), missing, 0);
+  if (missing > 0) shorten(join(directory, RESERVE_FILE), missing, 0);
 }
 
 /** Returns the bytes that were cut off. */

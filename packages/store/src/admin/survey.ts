@@ -183,6 +183,14 @@ function relayedRoutes(
   );
 }
 
+/** Returns the stores that did not answer a survey. */
+export function missingStoresOf(
+  { stores }: ClusterConfig,
+  reports: ReadonlyMap<StoreId, unknown>,
+): StoreId[] {
+  return stores.map(({ storeId }) => storeId).filter((storeId) => !reports.has(storeId));
+}
+
 /** Encodes a short report as a control value, which `read` validates. */
 export function controlReport<T extends ControlValue>(
   codec: ControlCodec,

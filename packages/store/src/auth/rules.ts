@@ -160,6 +160,7 @@ export const readRules: { readonly [K in ReadKind]: Rule<Read> } = {
   [ReadKind.scanKeys]: scans,
   [ReadKind.scanWithTtl]: scans,
   [ReadKind.scanExpiries]: scans,
+  [ReadKind.scanSizes]: scans,
   [ReadKind.count]: scans,
   [ReadKind.scanMapped]: scansMapped,
   [ReadKind.peek]: readsKey,

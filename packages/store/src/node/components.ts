@@ -92,6 +92,9 @@ import { Migration, migrationText } from '../upgrade/migration.ts';
 import { StoreFormat } from '../upgrade/store-format.ts';
 import { serveUpgrades } from '../upgrade/upgrade-admin.ts';
 import { UpgradeDriver } from '../upgrade/upgrade-driver.ts';
+import { serveDiskUse } from '../usage/disk-use.ts';
+import { RequestSampler } from '../usage/request-sampler.ts';
+import { serveTagLoad } from '../usage/tag-load.ts';
 import { FeedBudget } from '../watch/feed-budget.ts';
 import { WatchPolicyDriver } from '../watch/policy-driver.ts';
 import { PollService } from '../watch/poll-service.ts';
@@ -327,6 +330,7 @@ export class StoreComponents {
       }),
     );
     const sampler = new KeySampler(context);
+    const requests = new RequestSampler(context);
     const pins = register(new PinRegistry(context));
     const shares = register(new GroupShares(context, logTime));
     this.service = register(
@@ -341,6 +345,7 @@ export class StoreComponents {
         pins,
         logTime,
         observer: sampler,
+        requests,
         stampFeeds: (connection, replica, entry) => polls.stamp(connection, replica, entry),
         throttle: this.moves.throttle,
         shardCount,
@@ -442,6 +447,8 @@ export class StoreComponents {
       }),
     );
     register({ storeStats: () => ({ standby: standbyStats(context, this.logClock) }) });
+    serveTagLoad(context, requests);
+    serveDiskUse(context);
     this.queueMeter = register(new QueueMeter(context, logTime));
     this.queueListing = new QueueListing(context, this.queueMeter);
     this.history = new HistoryAdmin(context, loadRecorder, traffic, operations);

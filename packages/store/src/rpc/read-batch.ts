@@ -23,6 +23,7 @@ import type { ReadRequest, Rejection } from '../admission/request.ts';
 import { checkRead } from '../auth/check-requests.ts';
 import type { DataReplica } from '../node/data-replicas.ts';
 import { replaceResults } from '../tiering/failed-results.ts';
+import type { SampledBatch } from '../usage/request-sampler.ts';
 import type { ClientConnection } from './client-connection.ts';
 import { allocateReply, recycleReply } from './reply-buffers.ts';
 import type { BatchOwner } from './write-batch.ts';
@@ -88,6 +89,7 @@ export class ClientReadBatch implements ReadBatch, ReadRequest, ScanSteps {
   readonly #isOutsideWindow: boolean;
   readonly #isSole: boolean;
   readonly #arrivedAt: number;
+  readonly #sample: SampledBatch | undefined;
   #isNew = true;
   /** A batch waits for intents only once. */
   #wasHeld = false;
@@ -114,6 +116,7 @@ export class ClientReadBatch implements ReadBatch, ReadRequest, ScanSteps {
       readonly pinned?: PinnedReader | undefined;
       readonly isOutsideWindow?: boolean;
       readonly isSole?: boolean;
+      readonly sample?: SampledBatch | undefined;
     },
     nowMs: number,
   ) {
@@ -125,6 +128,7 @@ export class ClientReadBatch implements ReadBatch, ReadRequest, ScanSteps {
     this.#bodyAt = request.at;
     this.#bytesMax = request.bytesMax;
     this.#arrivedAt = nowMs;
+    this.#sample = request.sample;
     this.account = request.account;
     this.#limiter = request.limiter;
     this.#pinned = request.pinned;
@@ -365,6 +369,11 @@ export class ClientReadBatch implements ReadBatch, ReadRequest, ScanSteps {
     const buffer = out.bytes;
     this.#connection.replies.raw(out.take());
     recycleReply(buffer);
+    this.#replied();
+  }
+
+  #replied(): void {
+    this.#sample?.answered();
     this.#connection.replied();
   }
 
@@ -380,7 +389,7 @@ export class ClientReadBatch implements ReadBatch, ReadRequest, ScanSteps {
     const { request } = this.#head;
     if (refusal.kind === 'not-leader') this.#owner.writeNotLeader(replies, request, this.#replica);
     else writeBatchWait(replies, request, BatchStatus.overloaded, refusal.retryAfterMs, refusal.what);
-    this.#connection.replied();
+    this.#replied();
   }
 
   /** Answers the batch without results, and lets the client retry it. */
@@ -388,7 +397,7 @@ export class ClientReadBatch implements ReadBatch, ReadRequest, ScanSteps {
     this.#leave();
     this.#refund(this.#head.count);
     writeBatchWait(this.#connection.replies, this.#head.request, BatchStatus.notNow, retryAfterMs, why);
-    this.#connection.replied();
+    this.#replied();
   }
 
   expired(nowMs: number): boolean {

@@ -34,6 +34,7 @@ import type { ColdReads } from '../tiering/cold-reads.ts';
 import type { Recalls } from '../tiering/recall.ts';
 import { AbsenceMarks } from '../transactions/absence-marks.ts';
 import type { BlockedBatch, IntentWaits } from '../transactions/intent-waits.ts';
+import type { RequestSampler } from '../usage/request-sampler.ts';
 import type { ClientConnection } from './client-connection.ts';
 import { outlineOf, QueuedWrites } from './queued-writes.ts';
 import { RangeDeletes } from './range-deletes.ts';
@@ -67,6 +68,7 @@ export interface ServiceOptions extends FeatureContext {
   readonly admission: Admission;
   readonly lockBudget: LockBudget;
   readonly observer: BatchObserver;
+  readonly requests: RequestSampler;
   /** Completes the feed commands of a batch with what only the leader knows. */
   readonly stampFeeds: (connection: ClientConnection, replica: DataReplica, entry: Uint8Array) => Uint8Array;
   readonly throttle: WriteThrottle;
@@ -236,7 +238,11 @@ export class RpcService implements BatchOwner {
     }
     const isOutsideWindow = kind === FrameKind.blockedWrite;
     const mayWait = kind !== FrameKind.soleWrite;
-    this.#submit({ connection, account, replica, request, timeLeftMs, isOutsideWindow, mayWait }, entry);
+    const sample = this.#options.requests.choose();
+    this.#submit(
+      { connection, account, replica, request, timeLeftMs, isOutsideWindow, mayWait, sample },
+      entry,
+    );
   }
 
   #submit(origin: WriteOrigin, entry: Uint8Array): void {
@@ -342,6 +348,7 @@ export class RpcService implements BatchOwner {
     }
     this.stats.writes += entryCount(entry);
     this.#options.observer.onWrites(checked.entry);
+    origin.sample?.onWrites(checked.entry);
     const claims = { rangeKeys: ranges.keys - keysBefore, locks };
     const part = this.admission.beginProposal(replica, account, weightOf(entry));
     this.#options.host.propose(
@@ -379,6 +386,8 @@ export class RpcService implements BatchOwner {
     }
     this.stats.reads += head.count;
     this.#options.observer.onReads(body, from.at);
+    const sample = isServedHere ? this.#options.requests.choose() : undefined;
+    sample?.onReads(body, from.at);
     const now = this.#options.now();
     const bytesMax = this.#options.failpoints?.take('read-page-cut') === true ? 0 : RESULT_BYTES_SOFT;
     const work = new ClientReadBatch(
@@ -395,6 +404,7 @@ export class RpcService implements BatchOwner {
         pinned,
         isOutsideWindow: kind === FrameKind.blockedRead,
         isSole: kind === FrameKind.soleRead,
+        sample,
       },
       now,
     );

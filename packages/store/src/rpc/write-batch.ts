@@ -24,6 +24,7 @@ import type { Recalls } from '../tiering/recall.ts';
 import type { AbsenceMarks } from '../transactions/absence-marks.ts';
 import type { BlockedBatch } from '../transactions/intent-waits.ts';
 import { markThrottled } from '../transactions/throttled-writes.ts';
+import type { SampledBatch } from '../usage/request-sampler.ts';
 import type { ClientConnection } from './client-connection.ts';
 import { isKeepalive } from './keepalives.ts';
 
@@ -40,6 +41,7 @@ export interface WriteOrigin {
   readonly isOutsideWindow: boolean;
   /** False for a sole batch, and after a wait for intents. */
   readonly mayWait: boolean;
+  readonly sample: SampledBatch | undefined;
 }
 
 /** What a batch holds of the leader's budgets until it has an outcome. */
@@ -183,6 +185,7 @@ export class WriteBatch implements Proposal {
   }
 
   #ended(isApplied: boolean): void {
+    this.#origin.sample?.answered();
     this.#owner.admission.endProposal(this.#origin.replica, this.#part, isApplied);
     this.#owner.writeAnswered(this.#part.sentAtMs, this.#claims);
   }

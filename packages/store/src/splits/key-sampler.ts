@@ -95,7 +95,7 @@ function take({ shard, keys, keysMax }: Sampling, accesses: Iterable<Access>): v
   }
 }
 
-function* writtenKeys(entry: Uint8Array): Generator<Access> {
+export function* writtenKeys(entry: Uint8Array): Generator<Access> {
   const from = new Reader(entry, readEntryHead(entry).bodyAt);
   const command = emptyCommand();
   readBatchHead(from);

@@ -36,3 +36,12 @@ export interface BrowsedRecord extends BrowsedKey {
   /** In base64. */
   readonly value: string;
 }
+
+/** The response of `/client/tags`, `/client/sizes` and `/client/disk`. */
+export interface UsageTable {
+  readonly head: readonly string[];
+  /** A cell is a text, or a part of a key in hexadecimal. */
+  readonly rows: readonly (readonly (string | { readonly key: string })[])[];
+  /** Why the table is partial or empty, if it is. */
+  readonly note: string;
+}

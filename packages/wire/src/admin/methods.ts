@@ -41,6 +41,7 @@ import {
 import { type MergeRequest, mergeRequestFields } from '../standby/merge.ts';
 import { type CompactionParams, type CompactionStatus, readCompactionStatus } from './compaction.ts';
 import { type Contention, readContention } from './contention.ts';
+import { type DiskUse, readDiskUse } from './disk-use.ts';
 import { type EvidenceFindings, readEvidenceFindings } from './evidence.ts';
 import { type KeySample, readKeySample } from './key-sample.ts';
 import { type PlacedPrefixes, readPlacedPrefixes } from './placed-prefixes.ts';
@@ -56,6 +57,7 @@ import {
   movesPage,
 } from './results.ts';
 import { readStatusPage, type StatusPage } from './status.ts';
+import { readTagLoad, type TagLoad } from './tag-load.ts';
 import { type ColdCheck, readColdCheck, readTierStatus, type TierStatus } from './tiering.ts';
 import { readTransitionsPage, type TransitionsPage, type TransitionsParams } from './transitions.ts';
 import { readUpgradeStatus, type UpgradeStatus } from './upgrade-status.ts';
@@ -149,6 +151,8 @@ export interface AdminParams {
   readonly verify: VerifyParams;
   readonly sampleKeys: { readonly shard: number };
   readonly contention: Record<never, never>;
+  readonly tagLoad: Record<never, never>;
+  readonly diskUse: Record<never, never>;
   readonly listQueues: Record<never, never>;
   readonly evidence: Record<never, never>;
   /** Starts a compaction, or returns the one that the store is running. The result's config number is its ID. */
@@ -214,6 +218,8 @@ export interface AdminResults {
   readonly verify: VerifyStatus;
   readonly sampleKeys: KeySample;
   readonly contention: Contention;
+  readonly tagLoad: TagLoad;
+  readonly diskUse: DiskUse;
   readonly listQueues: QueueList;
   readonly evidence: EvidenceFindings;
   readonly compact: ChangeResult;
@@ -304,6 +310,9 @@ export const adminSpecs: { readonly [M in AdminMethod]: AdminSpec<M> } = {
   sampleKeys: { access: 'admin', params: { shard }, result: readKeySample },
   // The reply contains only keys that the caller may read.
   contention: { access: 'monitor', params: {}, result: readContention },
+  // Only keys that the caller may read count.
+  tagLoad: { access: 'monitor', params: {}, result: readTagLoad },
+  diskUse: { access: 'monitor', params: {}, result: readDiskUse },
   // The reply depends on the caller's rights.
   listQueues: { access: 'user', params: {}, result: readQueueList },
 

@@ -73,7 +73,7 @@ describe('reads', () => {
   });
 
   test('are rejected if their kind is unknown', () => {
-    expect(() => readBack({ ...scan, kind: 10 as ReadKind })).toThrow(/read kind 10/);
+    expect(() => readBack({ ...scan, kind: 15 as ReadKind })).toThrow(/read kind 15/);
     expect(() => readBack({ ...scan, kind: 0 as ReadKind })).toThrow(DecodeError);
   });
 

@@ -47,6 +47,8 @@ export const ReadKind = {
   count: 8,
   /** A scan that returns the records that its values name. It needs the capability `mappedScans`. */
   scanMapped: 9,
+  /** Like `scanKeys`, but each value is the length of the record's value as a u32. Stores of 0.8.0 reject it. */
+  scanSizes: 10,
 } as const;
 export type ReadKind = (typeof ReadKind)[keyof typeof ReadKind];
 
@@ -55,7 +57,11 @@ export function isKeyRead(kind: number): boolean {
 }
 
 export function isScanRead(kind: number): boolean {
-  return (kind >= ReadKind.scan && kind <= ReadKind.scanWithTtl) || kind === ReadKind.scanExpiries;
+  return (
+    (kind >= ReadKind.scan && kind <= ReadKind.scanWithTtl) ||
+    kind === ReadKind.scanExpiries ||
+    kind === ReadKind.scanSizes
+  );
 }
 
 export const ReadLevel = { linearizable: 0, follower: 1, stale: 2 } as const;

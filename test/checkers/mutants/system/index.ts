@@ -35,6 +35,7 @@ import { stateEngine } from './state-engine.ts';
 import { tiering } from './tiering.ts';
 import { transactions } from './transactions.ts';
 import { upgrades } from './upgrades.ts';
+import { usage } from './usage.ts';
 import { values } from './values.ts';
 import { watches } from './watches.ts';
 
@@ -77,6 +78,7 @@ export const sabotages: readonly Sabotage[] = [
   ...tiering,
   ...locks,
   ...queue,
+  ...usage,
   ...values,
   ...upgrades,
   ...progress,

@@ -64,7 +64,7 @@ export function bytesOfArgument(text: string, what: string, hex: boolean): Uint8
 
 /** `{"key": …}` or `{"keyHex": …}`. */
 export function jsonField(
-  name: 'key' | 'value' | 'previous' | 'from' | 'to' | 'name' | 'namespace',
+  name: 'key' | 'value' | 'previous' | 'from' | 'to' | 'name' | 'namespace' | 'prefix' | 'tag',
   bytes: Uint8Array,
   forceHex = false,
 ): Record<string, string> {

@@ -15,7 +15,7 @@ interface Section {
 }
 
 /** Truncates the longest lists to fit, leaving one row for the cursor. */
-export function topLines(status: ClusterStatus, { columns, rows }: ScreenSize, pollError = ''): string[] {
+export function topLines(status: ClusterStatus, size: ScreenSize, pollError = ''): string[] {
   const { headline, problems, groups } = status;
   const operations = groups.reduce((sum, group) => sum + group.operations, 0);
   const head = [pollError === '' ? headline : pollError];
@@ -28,9 +28,13 @@ export function topLines(status: ClusterStatus, { columns, rows }: ScreenSize, p
     shardSection(status),
   ].filter((section) => section.rows.length > 0);
   // Each section needs an empty line and a header.
-  const left = rows - 1 - head.length - 2 * sections.length;
+  const left = size.rows - 1 - head.length - 2 * sections.length;
   const lines = [...head];
   for (const { title, rows } of fitted(sections, left)) lines.push('', title, ...rows);
+  return clipped(lines, size);
+}
+
+export function clipped(lines: readonly string[], { columns, rows }: ScreenSize): string[] {
   return lines.slice(0, rows - 1).map((line) => (line.length < columns ? line : line.slice(0, columns - 1)));
 }
 

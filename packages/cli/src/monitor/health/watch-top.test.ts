@@ -2,6 +2,7 @@ import type { ClusterStatus } from '@flotilla/client';
 import { expect, test } from 'vitest';
 import { FakeTerminal } from '../../testing/fake-terminal.ts';
 import { status } from '../../testing/status.ts';
+import { topLines } from './top-text.ts';
 import { watchTop } from './watch-top.ts';
 
 /** Returns scripted poll results in order, then aborts. An error is a failed poll. */
@@ -11,6 +12,7 @@ function sourceOf(results: readonly (ClusterStatus | Error)[], onPause: () => vo
   return {
     signal: stop.signal,
     intervalMs: 1_000,
+    lines: topLines,
     isOutputOpen: () => true,
     poll: async () => {
       const result = results[at++] as ClusterStatus | Error;

@@ -45,6 +45,8 @@ export interface ScanOptions extends ReadChoice {
   readonly withTtl?: boolean;
   /** The values are expiry times. */
   readonly expiries?: boolean;
+  /** The values are the lengths of the values. */
+  readonly sizes?: boolean;
   /** How many records the caller will probably take. It only sizes the first pages. */
   readonly expected?: number;
   /** See `ReadOperation.isFollowUp`. */
@@ -435,6 +437,7 @@ export class ScanCursor {
     const page = new Page(this, stream);
     page.kind = keysOnly ? ReadKind.scanKeys : withTtl ? ReadKind.scanWithTtl : ReadKind.scan;
     if (this.#options.expiries === true) page.kind = ReadKind.scanExpiries;
+    if (this.#options.sizes === true) page.kind = ReadKind.scanSizes;
     page.isContinuation = this.#hasResults;
     if (this.#options.isFollowUp === true) page.isFollowUp = true;
     page.shard = set.shard;
