@@ -24,7 +24,7 @@ test('an insert and a page by index take one request each', () =>
     expect([numbersOf(first), numbersOf(second), second.cursor]).toEqual([[3, 2], [1], undefined]);
   }));
 
-test('pages are whole and do not starve while transactions across groups keep locking their records', async () => {
+test('pages are whole while transactions across groups keep locking their records', async () => {
   using cluster = testCluster({ stores: 3, groups: 2, shards: 4, record: false });
   const [reader, writer] = [cluster.client({ name: 'reader' }), cluster.client({ name: 'writer' })];
   const numbers = Array.from({ length: 8 }, (_, at) => at);
