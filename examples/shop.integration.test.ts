@@ -3,7 +3,7 @@ import { FlotillaError, SnapshotLostError } from '@flotilla/client';
 import { type TestCluster, testCluster } from '@flotilla/testkit';
 import { expect, test, vi } from 'vitest';
 import { firstSeed } from '../test/support/seeds.ts';
-import { type Goods, type Send, Shop } from './shop.ts';
+import { type Order, openShop, type Send } from './shop.ts';
 
 const CUSTOMERS = ['ada', 'bob', 'cleo', 'dan'];
 /** The customers compete for these. */
@@ -26,19 +26,19 @@ async function repeated<T>(cluster: TestCluster, request: () => Promise<T>): Pro
 }
 
 /** Changes the address and sends each order twice at once. Returns the orders that were placed. */
-async function buy(cluster: TestCluster, name: string): Promise<(Goods & { id: string })[]> {
+async function buy(cluster: TestCluster, name: string): Promise<Order[]> {
   // The short timeout causes unknown outcomes.
-  const shop = new Shop(cluster.client({ name, timeout: 1_000 }));
+  const shop = openShop(cluster.client({ name, timeout: 1_000 }));
   const placed = [];
   for (let at = 0; at < ORDERS_EACH; at++) {
     const email = ADDRESSES[Math.floor(cluster.random() * ADDRESSES.length)] as string;
-    await repeated(cluster, () => shop.saveCustomer(name, { name, email }));
+    await repeated(cluster, () => shop.saveCustomer({ id: name, name, email }));
     const id = `o${10 + at}`;
     const goods = { item: at % 2 === 0 ? 'tea' : 'coffee', count: 1 + (at % 3) };
-    const order = () => repeated(cluster, () => shop.placeOrder(name, id, goods));
+    const order = () => repeated(cluster, () => shop.placeOrder({ customer: name, id, ...goods }));
     const [first, second] = await Promise.all([order(), order()]);
     expect(second).toBe(first);
-    if (first === 'placed') placed.push({ id, ...goods });
+    if (first === 'placed') placed.push({ customer: name, id, ...goods });
     else expect([first, goods.item]).toEqual(['sold out', 'tea']);
     await cluster.advance(800 * cluster.random());
   }
@@ -51,7 +51,7 @@ test.each((['hash', 'range'] as const).map((layout, at) => ({ layout, seed: firs
     using cluster = testCluster({ seed, layout });
     using _ = vi.spyOn(console, 'warn').mockImplementation(() => {});
     const db = cluster.client({ timeout: 30_000 });
-    const shop = new Shop(db);
+    const shop = openShop(db);
 
     const mailed = new Set<string>();
     const tried = new Set<string>();
@@ -75,28 +75,30 @@ test.each((['hash', 'range'] as const).map((layout, at) => ({ layout, seed: firs
     }
 
     async function checkAddresses(): Promise<void> {
-      const [customers, emails] = await repeated(cluster, async () => {
-        await using snapshot = await db.snapshot({ prefixes: ['customers/', 'emails/'] });
-        return [
-          await Array.fromAsync(db.json<{ email: string }>('customers/').at(snapshot).scan()),
-          await Array.fromAsync(db.json<string>('emails/').at(snapshot).scan()),
-        ] as const;
+      const [emails, customers] = await repeated(cluster, async () => {
+        await using snapshot = await db.snapshot({ prefix: 'collection/all/customers/' });
+        const under = (prefix: string) =>
+          snapshot.scan({ prefix: `collection/all/customers/${prefix}` }).toArray();
+        return [await under('index/'), await under('record/')];
       });
-      expect(emails.map(({ key, value }) => `{${value}} ${key}`).sort()).toEqual(
-        customers.map(({ key, value }) => `${key} ${value.email}`),
+      expect(emails.map((entry) => `${entry.text()} ${entry.key.split('/').at(-1)}`).sort()).toEqual(
+        customers
+          .map((record) => record.json<{ id: string; email: string }>())
+          .map(({ id, email }) => `~${id}# ~${email}#`),
       );
     }
 
     async function run(): Promise<void> {
       if (layout === 'range')
-        for (const key of ['emails/', 'orders/{c', 'queue/', 'stock/']) await db.admin.splitAt(key);
-      for (const [item, count] of Object.entries(DELIVERED)) await shop.restock(item, { item, count });
-      for (const name of CUSTOMERS) await shop.saveCustomer(name, { name, email: `${name}@example.com` });
+        for (const key of ['collection/all/customers/record/', 'collection/{c', 'queue/', 'stock/'])
+          await db.admin.splitAt(key);
+      for (const [item, count] of Object.entries(DELIVERED)) await shop.restock({ id: item, item, count });
+      for (const name of CUSTOMERS) await shop.saveCustomer({ id: name, name, email: `${name}@example.com` });
 
       // This mailer ends after it has sent a mail, and before it has completed the job.
       const crashing = cluster.client();
       let crashedAt = '';
-      new Shop(crashing).startMailer(async (mail, options) => {
+      openShop(crashing).startMailer(async (mail, options) => {
         await send(mail, options);
         crashedAt = options.idempotencyKey;
         await crashing.close();
@@ -106,14 +108,14 @@ test.each((['hash', 'range'] as const).map((layout, at) => ({ layout, seed: firs
         isBuying = false;
       });
       while (crashedAt === '') await cluster.advance(50);
-      const mailers = [cluster.client(), cluster.client()].map((each) => new Shop(each).startMailer(send));
+      const mailers = [cluster.client(), cluster.client()].map((each) => openShop(each).startMailer(send));
       const audit = async (): Promise<void> => {
         while (isBuying) await Promise.all([checkReport(), checkAddresses(), cluster.advance(500)]);
       };
       const [placed] = await Promise.all([buying, audit(), cluster.storm(8_000)]);
 
       for (const [at, name] of CUSTOMERS.entries())
-        expect(await Array.fromAsync(shop.ordersOf(name))).toEqual(placed[at]);
+        expect((await shop.ordersOf(name)).items).toEqual(placed[at]);
       const orders = placed.flat();
       const soldOf = (item: string): number =>
         orders.reduce((sum, order) => sum + (order.item === item ? order.count : 0), 0);

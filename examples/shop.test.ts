@@ -1,31 +1,30 @@
+import { InvalidValueError } from '@flotilla/client';
 import { testCluster } from '@flotilla/testkit';
 import { expect, test, vi } from 'vitest';
-import { ZodError } from 'zod';
-import { Shop } from './shop.ts';
+import { openShop } from './shop.ts';
 
 const ONE_STORE = { stores: 1, groups: 1, shards: 1 };
-const ada = { name: 'Ada', email: 'ada@example.com' };
+const ada = { id: 'ada', name: 'Ada', email: 'ada@example.com' };
 const tea = (count: number) => ({ item: 'tea', count });
 
 test('an address belongs to one customer, and is free again after a change', async () => {
   using cluster = testCluster(ONE_STORE);
-  const shop = new Shop(cluster.client());
+  const shop = openShop(cluster.client());
   await cluster.run(async () => {
-    expect([await shop.saveCustomer('ada', ada), await shop.saveCustomer('ada', ada)]).toEqual([
-      'saved',
-      'saved',
-    ]);
-    expect(await shop.saveCustomer('bob', { name: 'Bob', email: 'ADA@example.com' })).toBe('address in use');
-    expect(await shop.saveCustomer('ada', { ...ada, email: 'king@example.com' })).toBe('saved');
-    expect(await shop.saveCustomer('bob', { name: 'Bob', email: 'ADA@example.com' })).toBe('saved');
-    expect(await shop.saveCustomer('ada', ada)).toBe('address in use');
+    expect([await shop.saveCustomer(ada), await shop.saveCustomer(ada)]).toEqual(['saved', 'saved']);
+    expect(await shop.saveCustomer({ id: 'bob', name: 'Bob', email: 'ADA@example.com' })).toBe(
+      'address in use',
+    );
+    expect(await shop.saveCustomer({ ...ada, email: 'king@example.com' })).toBe('saved');
+    expect(await shop.saveCustomer({ id: 'bob', name: 'Bob', email: 'ADA@example.com' })).toBe('saved');
+    expect(await shop.saveCustomer(ada)).toBe('address in use');
   });
 });
 
-test('the keys of a customer share a shard, and so do those of an item', async () => {
+test('the stock of an item shares a shard with its deliveries', async () => {
   using cluster = testCluster({ ...ONE_STORE, shards: 64 });
   const db = cluster.client();
-  const shop = new Shop(db);
+  const shop = openShop(db);
   const shardsOf = async (...prefixes: string[]): Promise<number[]> => {
     const keys = (await Array.fromAsync(db.keys())).filter(({ key }) =>
       prefixes.some((each) => key.startsWith(each)),
@@ -33,37 +32,46 @@ test('the keys of a customer share a shard, and so do those of an item', async (
     return Promise.all(keys.map(async ({ key }) => (await db.admin.where(key)).shard));
   };
   await cluster.run(async () => {
-    await shop.saveCustomer('ada', ada);
-    await shop.restock('d1', tea(3));
-    await shop.placeOrder('ada', 'o1', tea(1));
-    for (const shards of [await shardsOf('customers/', 'orders/'), await shardsOf('stock/', 'deliveries/')])
-      expect(shards).toEqual([shards[0], shards[0]]);
+    await shop.saveCustomer(ada);
+    await shop.restock({ id: 'd1', ...tea(3) });
+    await shop.placeOrder({ customer: 'ada', id: 'o1', ...tea(1) });
+    const shards = await shardsOf('stock/', 'collection/{tea}/deliveries/record/');
+    expect(shards).toEqual([shards[0], shards[0]]);
   });
 });
 
 test('repeated, refused and invalid requests change nothing', async () => {
   using cluster = testCluster(ONE_STORE);
   const db = cluster.client();
-  const shop = new Shop(db);
+  const shop = openShop(db);
   await cluster.run(async () => {
-    await shop.saveCustomer('ada', ada);
-    await shop.restock('d1', tea(3));
-    const twice = [shop.placeOrder('ada', 'o1', tea(3)), shop.placeOrder('ada', 'o1', tea(3))];
+    await shop.saveCustomer(ada);
+    await shop.restock({ id: 'd1', ...tea(3) });
+    const twice = [
+      shop.placeOrder({ customer: 'ada', id: 'o1', ...tea(3) }),
+      shop.placeOrder({ customer: 'ada', id: 'o1', ...tea(3) }),
+    ];
     expect(await Promise.all(twice)).toEqual(['placed', 'placed']);
     const before = await Array.fromAsync(db.keys());
 
-    await shop.restock('d1', tea(3));
-    expect(await shop.placeOrder('ada', 'o1', tea(3))).toBe('placed');
-    expect(await shop.placeOrder('ada', 'o1', tea(2))).toBe('ID in use');
-    expect(await shop.placeOrder('ada', 'o2', tea(1))).toBe('sold out');
-    expect(await shop.placeOrder('bob', 'o1', tea(1))).toBe('no such customer');
-    await expect(shop.placeOrder('ada', 'o2', tea(-1))).rejects.toThrow(ZodError);
-    await expect(shop.placeOrder('ada}/x', 'o2', tea(1))).rejects.toThrow(ZodError);
-    await expect(shop.saveCustomer('bob', { name: 'Bob', email: 'bob' })).rejects.toThrow(ZodError);
+    await shop.restock({ id: 'd1', ...tea(3) });
+    expect(await shop.placeOrder({ customer: 'ada', id: 'o1', ...tea(3) })).toBe('placed');
+    expect(await shop.placeOrder({ customer: 'ada', id: 'o1', ...tea(2) })).toBe('ID in use');
+    expect(await shop.placeOrder({ customer: 'ada', id: 'o2', ...tea(1) })).toBe('sold out');
+    expect(await shop.placeOrder({ customer: 'bob', id: 'o1', ...tea(1) })).toBe('no such customer');
+    await expect(shop.placeOrder({ customer: 'ada', id: 'o2', ...tea(-1) })).rejects.toThrow(
+      InvalidValueError,
+    );
+    await expect(shop.placeOrder({ customer: 'ada', id: 'o}/x', ...tea(1) })).rejects.toThrow(
+      InvalidValueError,
+    );
+    await expect(shop.saveCustomer({ id: 'bob', name: 'Bob', email: 'bob' })).rejects.toThrow(
+      InvalidValueError,
+    );
 
     expect(await Array.fromAsync(db.keys())).toEqual(before);
-    expect(await Array.fromAsync(shop.ordersOf('ada'))).toEqual([{ id: 'o1', ...tea(3) }]);
-    expect(await Array.fromAsync(shop.ordersOf('ad'))).toEqual([]);
+    expect((await shop.ordersOf('ada')).items).toEqual([{ customer: 'ada', id: 'o1', ...tea(3) }]);
+    expect((await shop.ordersOf('ad')).items).toEqual([]);
     expect(await shop.report()).toEqual(new Map([['tea', { sold: 3, inStock: 0 }]]));
   });
 });
@@ -71,13 +79,13 @@ test('repeated, refused and invalid requests change nothing', async () => {
 test('a graceful stop completes the mail that is being sent', async () => {
   using cluster = testCluster(ONE_STORE);
   const [db, mailerDb] = [cluster.client(), cluster.client()];
-  const shop = new Shop(db);
+  const shop = openShop(db);
   await cluster.run(async () => {
-    await shop.saveCustomer('ada', ada);
-    await shop.restock('d1', tea(1));
-    await shop.placeOrder('ada', 'o1', tea(1));
+    await shop.saveCustomer(ada);
+    await shop.restock({ id: 'd1', ...tea(1) });
+    await shop.placeOrder({ customer: 'ada', id: 'o1', ...tea(1) });
     const started = Promise.withResolvers();
-    new Shop(mailerDb).startMailer(async (mail) => {
+    openShop(mailerDb).startMailer(async (mail) => {
       started.resolve(mail);
       await cluster.advance(1_000);
     });
@@ -94,7 +102,7 @@ test.each([
 ])('a report tries three snapshots, of which %i are lost', async (losses, expected) => {
   using cluster = testCluster(ONE_STORE);
   const db = cluster.client();
-  const shop = new Shop(db);
+  const shop = openShop(db);
   const open = db.snapshot.bind(db);
   let opened = 0;
   using _ = vi.spyOn(db, 'snapshot').mockImplementation(async (options) => {
@@ -103,7 +111,7 @@ test.each([
     return snapshot;
   });
   await cluster.run(async () => {
-    await shop.restock('d1', tea(5));
+    await shop.restock({ id: 'd1', ...tea(5) });
     expect(await shop.report().catch((error) => error.code)).toEqual(expected);
     expect(opened).toBe(3);
   });

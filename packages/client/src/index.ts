@@ -110,6 +110,7 @@ export type { CollectionTx } from './collections/transaction.ts';
 export type {
   CollectionOptions,
   CollectionProgress,
+  CollectionScanOptions,
   CollectionShape,
   CollectionWatchOptions,
   CollectionWorkOptions,

@@ -247,3 +247,20 @@ test('a snapshot keeps its records, and a watch reports keys as fields', () =>
       ['delete', first, undefined],
     ]);
   }));
+
+test('a scan has the records of all partitions, and none of other collections', () =>
+  withDb(async (db) => {
+    const issues = issuesOf(db);
+    const others = db.collection('drafts', { schema: Issue, partition: 'tenant', key: 'number' });
+    await db.transaction((tx) =>
+      Promise.all(Array.from({ length: 210 }, (_, number) => others.in(tx).insert({ tenant: 'b', number }))),
+    );
+    for (const each of ['a', 'b', 'b2', 'c']) await issues.insert({ tenant: each, number: 1 });
+    await using snapshot = await db.snapshot({ prefix: 'collection/' });
+    await issues.delete({ tenant: 'a', number: 1 });
+    const scans = await Promise.all([issues.scan().toArray(), issues.at(snapshot).scan().toArray()]);
+    expect(scans.map((records) => records.map((issue) => issue.tenant).sort())).toEqual([
+      ['b', 'b2', 'c'],
+      ['a', 'b', 'b2', 'c'],
+    ]);
+  }));

@@ -1,5 +1,6 @@
 import { getMany } from '../calls/many-keys.ts';
 import { admitted } from '../calls/pending.ts';
+import { asScan, type Scan } from '../calls/scan.ts';
 import { validated } from '../calls/scope.ts';
 import { TimeLimit } from '../calls/time-limit.ts';
 import { checkOptions, limitArguments } from '../options/check.ts';
@@ -15,12 +16,14 @@ import { ROOT } from './layout.ts';
 import { migrate } from './migrate.ts';
 import { checkShape, type Model } from './model.ts';
 import { countAtOnce, pageOf, pageQuery, rowsNow } from './pages.ts';
+import { currentSource } from './partitions.ts';
 import { queryOf } from './query.ts';
-import { getRecords } from './records.ts';
+import { getRecords, scanRecords } from './records.ts';
 import { CollectionSnapshot, callRules } from './snapshot.ts';
 import { CollectionTx } from './transaction.ts';
 import type {
   CollectionProgress,
+  CollectionScanOptions,
   CollectionWatchOptions,
   CollectionWorkOptions,
   IndexName,
@@ -69,6 +72,15 @@ export class Collection<T, Input, Shape> {
       const query = pageQuery(queryOf(model, index, where), options);
       return await pageOf(model, query, await rowsNow(model, query, await this.#start(limitsOf(options))));
     });
+  }
+
+  /** Iterates over the records of all partitions, each in the order of its key. For those of one instant, use `at`. */
+  scan(options: CollectionScanOptions = {}): Scan<T> {
+    const model = this.#model;
+    return asScan(
+      scanRecords(model, options, (limits) => currentSource(model, limits)),
+      model.scope.core,
+    );
   }
 
   /** Counts the records of a query, without transferring them. Its time grows with their number. */
@@ -216,5 +228,5 @@ limitArguments(Collection.prototype, {
     dropIndex: 2,
     migrate: 3,
   },
-  sync: { in: 1, at: 1, watch: 2 },
+  sync: { scan: 1, in: 1, at: 1, watch: 2 },
 });

@@ -1,12 +1,12 @@
 import { getMany } from '../calls/many-keys.ts';
-import { scanKeys } from '../calls/ranges.ts';
+import { scan, scanKeys } from '../calls/ranges.ts';
 import type { CallOptions } from '../promise-operations.ts';
 import type { TransactionBuffer } from '../transactions/buffer.ts';
 import { runTransaction } from '../transactions/run.ts';
 import type { Bytes, KeyInfo, KeyRecord } from '../values.ts';
 import { DEFINITION, partitionPrefix, RECORDS, spanOf, TAGGED } from './layout.ts';
 import type { Model } from './model.ts';
-import { transactionReads } from './reads.ts';
+import { partitionScope, transactionReads } from './reads.ts';
 
 /** Visits all partitions of a collection, and their records in batches. */
 
@@ -21,31 +21,37 @@ export interface Partition {
   readonly definition: KeyRecord | undefined;
 }
 
+/** Reads the keys that start with a prefix, now or in a snapshot. Its keys do not include the prefix. */
+export type Source = (prefix: string) => {
+  keys(range: { after?: Bytes; limit: number }): AsyncIterable<KeyInfo>;
+  scan(): AsyncIterable<KeyRecord>;
+};
+
+export function currentSource({ scope }: Model, options: CallOptions): Source {
+  return (prefix) => ({
+    keys: (range) => scanKeys(partitionScope(scope, prefix), { ...range, ...options }),
+    scan: () => scan(partitionScope(scope, prefix), options),
+  });
+}
+
 /** Skips from tag to tag, so no list of the partitions has to be kept right. */
-async function* prefixesOf(
-  { scope, name, partition }: Model,
-  options: CallOptions,
-): AsyncGenerator<string[]> {
+export async function* prefixesOf({ name, partition }: Model, source: Source): AsyncGenerator<string[]> {
   if (partition === undefined) return yield [partitionPrefix(name, undefined)];
-  for (let after: Bytes = TAGGED; ;) {
-    const keys: KeyInfo[] = await Array.fromAsync(
-      scanKeys(scope, { prefix: TAGGED, after, limit: KEYS_PER_SEARCH, ...options }),
-    );
-    const tags = keys.map(({ key }) => /^([^}]+)\}\//.exec(key.slice(TAGGED.length))?.[1]);
+  for (let start: { after?: Bytes } = {}; ;) {
+    const keys: KeyInfo[] = await Array.fromAsync(source(TAGGED).keys({ ...start, limit: KEYS_PER_SEARCH }));
+    const tags = keys.map(({ key }) => /^([^}]+)\}\//.exec(key)?.[1]);
     yield [...new Set(tags)].filter((tag) => tag !== undefined).map((tag) => partitionPrefix(name, tag));
     const last = keys[KEYS_PER_SEARCH - 1]?.keyBytes;
     if (last === undefined) return;
     // No name of a collection starts with the byte 0xff.
-    const tagEnd = last.indexOf(0x7d, TAGGED.length) + 2;
-    after =
-      tags.at(-1) === undefined || last[tagEnd] === 0xff
-        ? last
-        : Uint8Array.of(...last.subarray(0, tagEnd), 0xff);
+    const tagEnd = last.indexOf(0x7d) + 2;
+    const isSkipped = tags.at(-1) !== undefined && last[tagEnd] !== 0xff;
+    start = { after: isSkipped ? Uint8Array.of(...last.subarray(0, tagEnd), 0xff) : last };
   }
 }
 
 export async function* partitionsOf(model: Model, options: CallOptions): AsyncGenerator<Partition> {
-  for await (const prefixes of prefixesOf(model, options)) {
+  for await (const prefixes of prefixesOf(model, currentSource(model, options))) {
     const keys = prefixes.map((prefix) => prefix + DEFINITION);
     const definitions = await getMany(model.scope, keys, options);
     for (const [at, prefix] of prefixes.entries()) yield { prefix, definition: definitions[at] };

@@ -1,3 +1,4 @@
+import { asScan, type Scan } from '../calls/scan.ts';
 import { checkOptions, limitArguments, type OptionRules } from '../options/check.ts';
 import { callOptions } from '../options/rules.ts';
 import { type CallOptions, limitsOf } from '../promise-operations.ts';
@@ -5,10 +6,11 @@ import type { Snapshot } from '../snapshots/snapshot.ts';
 import { RECORDS } from './layout.ts';
 import { checkShape, type Model } from './model.ts';
 import { countIn, pageOf, pageQuery, rowsIn } from './pages.ts';
+import type { Source } from './partitions.ts';
 import { queryOf } from './query.ts';
-import { checkSnapshot, type Reads, snapshotReads } from './reads.ts';
-import { getRecords } from './records.ts';
-import type { IndexName, KeyOf, ListOptions, Page, Where } from './types.ts';
+import { checkSnapshot, partitionScope, type Reads, snapshotReads } from './reads.ts';
+import { getRecords, scanRecords } from './records.ts';
+import type { CollectionScanOptions, IndexName, KeyOf, ListOptions, Page, Where } from './types.ts';
 
 export const callRules: OptionRules<CallOptions> = { options: callOptions };
 
@@ -58,6 +60,18 @@ export class CollectionSnapshot<T, Shape> {
     );
   }
 
+  /** Iterates over the records of all partitions, which the snapshot must cover. */
+  scan(options: CollectionScanOptions = {}): Scan<T> {
+    const { scope } = this.#model;
+    const sourceOf =
+      (limits: CallOptions): Source =>
+      (prefix) => {
+        const snapshot = this.#snapshot.within(partitionScope(scope, prefix));
+        return { keys: (range) => snapshot.keys({ ...range, ...limits }), scan: () => snapshot.scan(limits) };
+      };
+    return asScan(scanRecords(this.#model, options, sourceOf), scope.core);
+  }
+
   /** Counts the records of a query, without transferring them. */
   async count<Name extends IndexName<Shape>>(
     index: Name,
@@ -75,4 +89,7 @@ export class CollectionSnapshot<T, Shape> {
   }
 }
 
-limitArguments(CollectionSnapshot.prototype, { async: { get: 2, getMany: 2, list: 3, count: 3 }, sync: {} });
+limitArguments(CollectionSnapshot.prototype, {
+  async: { get: 2, getMany: 2, list: 3, count: 3 },
+  sync: { scan: 1 },
+});

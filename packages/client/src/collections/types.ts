@@ -4,7 +4,7 @@ import type { CallOptions } from '../promise-operations.ts';
 import type { WatchOptions } from '../watch/watch.ts';
 
 /** The names of the fields of `T` whose type is `V`. */
-export type FieldOf<T, V> = { [F in keyof T]-?: T[F] extends V ? F : never }[keyof T] & string;
+export type FieldOf<T, V> = keyof { [F in keyof T as T[F] extends V ? F : never]: F } & string;
 
 /** The fields that an index can have. A date is indexed as its JSON text. */
 export type IndexFields<T> = readonly [
@@ -99,6 +99,9 @@ export interface ListOptions extends CallOptions {
   /** Receives the error of each invalid record, which is skipped but counts towards `limit`. By default the call throws. */
   readonly onInvalid?: (error: InvalidValueError) => void;
 }
+
+/** The options of a scan of a collection. `timeout` applies to each request. */
+export type CollectionScanOptions = Pick<ListOptions, 'onInvalid' | 'timeout' | 'signal'>;
 
 /** The result of `list`. */
 export interface Page<T> {
