@@ -71,6 +71,9 @@ importers:
       yaml:
         specifier: 2.9.1
         version: 2.9.1
+      zod:
+        specifier: 4.7.4
+        version: 4.7.4
 
   examples:
     devDependencies:

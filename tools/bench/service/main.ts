@@ -6,14 +6,20 @@ import { compare, type Row } from '../slices/comparison.ts';
 import { type FlotillaSetup, flotillaSubject } from '../slices/flotilla.ts';
 import { medianLatency, p99Latency, rate, serverCpu } from '../slices/metrics.ts';
 import { rowsOption, sliceOptions, sliceSettingsOf } from '../slices/options.ts';
-import { FLOTILLA_NAME_HELP, subjectsOf } from '../slices/subject-names.ts';
+import type { Subject } from '../slices/subject.ts';
+import { FLOTILLA_NAME_HELP, flotillaNameOf, subjectsOf } from '../slices/subject-names.ts';
 import { flotillaService } from './flotilla.ts';
+import { flotillaTracker } from './flotilla-tracker.ts';
 import { postgresSubject } from './postgres-subject.ts';
+import { allIssues, type TrackerSettings, type TrackerWorkload } from './tracker.ts';
 import { HOT_ACCOUNTS, type Workload } from './workloads.ts';
 
 const options = readOptions('Compares the first subject with the others on one service.', {
-  subjects: { fallback: 'this,postgres', help: `postgres, ${FLOTILLA_NAME_HELP}` },
-  rows: { fallback: '', help: 'any of put, get, list, transfer, computed, contended, put1 and mix' },
+  subjects: { fallback: 'this,postgres', help: `postgres, large, deep, building, ${FLOTILLA_NAME_HELP}` },
+  rows: {
+    fallback: '',
+    help: 'any of put, get, list, transfer, computed, contended, put1, mix, page, insert, update and steady',
+  },
   callers: { fallback: '32', help: 'callers in all processes together' },
   processes: { fallback: '4', help: 'processes of the service; put1 and mix use one' },
   rate: { fallback: '1500', help: 'operations per second of the mix' },
@@ -26,7 +32,9 @@ const [callers, mixRate, customers] = [count('callers'), count('rate'), count('c
 if (count('processes') > callers) refuse('--processes: each process needs one of the --callers');
 if (customers < HOT_ACCOUNTS) refuse(`--customers: choose at least ${HOT_ACCOUNTS}`);
 
-function closedLoop(id: Workload, title: string, warmupOperations: number): Row {
+const STEADY_RATE = 200;
+
+function closedLoop(id: Workload | TrackerWorkload, title: string, warmupOperations: number): Row {
   const load = { workload: id, callers, processes: count('processes') };
   return { id, title, load, metrics: [rate], warmupOperations };
 }
@@ -57,21 +65,50 @@ const rows = rowsOption<Row>(options.rows, [
     warmupOperations: 60_000,
     stretch: 2,
   },
+  closedLoop('page', 'Page of 25 by an index', 30_000),
+  closedLoop('insert', 'Insert with three indexes', 60_000),
+  closedLoop('update', 'Update with three indexes', 60_000),
+  {
+    id: 'steady',
+    title: `Updates at ${STEADY_RATE}/s`,
+    load: { workload: 'update', callers: 1, rate: STEADY_RATE },
+    metrics: [medianLatency, p99Latency],
+    warmupOperations: 10_000,
+    stretch: 2,
+  },
 ]);
+const hasIssues = rows.some(({ load }) => ['page', 'insert', 'update'].includes(load.workload));
 const processes = Math.max(...rows.map(({ load }) => load.processes ?? 1));
 const settings = sliceSettingsOf(options);
 const setup: FlotillaSetup = {
-  dataSet: `service-${customers}`,
-  load: (db) => flotillaService(db).load(customers),
+  dataSet: `service-${customers}${hasIssues ? '-issues' : ''}`,
+  async load(db) {
+    await flotillaService(db).load(customers);
+    if (hasIssues) await flotillaTracker(db).load(allIssues());
+  },
   script: join(import.meta.dirname, 'generator.ts'),
   scriptSettings: { customers },
   processes,
 };
 
+/** This checkout, with another use of the tracker. */
+async function variantSubject(variant: TrackerSettings['variant']): Promise<Subject> {
+  const own = { ...setup, scriptSettings: { customers, variant } };
+  return {
+    ...(await flotillaSubject(flotillaNameOf('this'), own, settings.data)),
+    name: `Flotilla, ${variant}`,
+  };
+}
+
 await withCleanUp(async () => {
   const subjects = await subjectsOf(
     options.subjects,
-    { postgres: () => postgresSubject({ customers, callers, processes }, settings.data) },
+    {
+      postgres: () => postgresSubject({ customers, callers, processes }, hasIssues, settings.data),
+      large: () => variantSubject('large'),
+      deep: () => variantSubject('deep'),
+      building: () => variantSubject('building'),
+    },
     (name) => flotillaSubject(name, setup, settings.data),
   );
   await compare({ subjects, rows, check: 'verify' satisfies Workload }, settings);

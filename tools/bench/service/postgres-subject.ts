@@ -7,18 +7,23 @@ import { loadOnce } from '../slices/data-set.ts';
 import { startProcesses } from '../slices/processes.ts';
 import type { Subject } from '../slices/subject.ts';
 import { Postgres } from './postgres-cluster.ts';
+import type { TrackerWorkload } from './tracker.ts';
 import type { Workload } from './workloads.ts';
 
 const SCRIPT = join(PEERS, 'postgres.ts');
 
 export async function postgresSubject(
   { customers, callers, processes }: Readonly<Record<'customers' | 'callers' | 'processes', number>>,
+  hasIssues: boolean,
   parent: string,
 ): Promise<Subject> {
   const installed = new Postgres(processes * callers);
   installPeers();
   const settings = { customers, pool: callers };
-  const data = join(parent, `postgres-${installed.version}-service-${customers}`);
+  const data = join(
+    parent,
+    `postgres-${installed.version}-service-${customers}${hasIssues ? '-issues' : ''}`,
+  );
   await loadOnce(data, async () => {
     // The server's user may have no access to `data`.
     const directory = temporaryDirectory();
@@ -26,7 +31,8 @@ export async function postgresSubject(
       await using running = new AsyncDisposableStack();
       const { port } = await installed.create(directory, running);
       const { generator } = await startProcesses(SCRIPT, { ...settings, port }, 1, running);
-      await generator.run({ workload: 'load' satisfies Workload, callers: 1, seconds: 0, operations: 1 });
+      const loads: (Workload | TrackerWorkload)[] = hasIssues ? ['load', 'load-issues'] : ['load'];
+      for (const workload of loads) await generator.run({ workload, callers: 1, seconds: 0, operations: 1 });
     }
     cpSync(directory, data, { recursive: true });
   });

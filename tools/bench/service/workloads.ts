@@ -11,6 +11,7 @@ import {
   type Pair,
   type Service,
 } from './service.ts';
+import { type Tracker, type TrackerSettings, type TrackerWorkload, trackerOperations } from './tracker.ts';
 
 export const HOT_ACCOUNTS = 10;
 
@@ -19,7 +20,7 @@ export type Workload = Kind | 'computed' | 'contended' | 'mix' | 'load' | 'verif
 export const MIX_PERCENT = { get: 60, list: 10, put: 20, transfer: 10 } as const;
 type Kind = keyof typeof MIX_PERCENT;
 
-export interface ProcessSettings {
+export interface ProcessSettings extends TrackerSettings {
   readonly customers: number;
   /** Differs between the processes of a subject. */
   readonly seed: number;
@@ -87,7 +88,11 @@ export function operationsOn(
 }
 
 /** The main loop of a process of the service. */
-export function serve(service: Service, settings: ProcessSettings): Promise<void> {
+export function serve(service: Service, tracker: () => Tracker, settings: ProcessSettings): Promise<void> {
   const operations = operationsOn(service, settings);
-  return serveJobs((workload) => operations[workload as Workload]);
+  // Release 0.8.0 has no collections, so the tracker is created only for its own rows.
+  return serveJobs(
+    (workload) =>
+      operations[workload as Workload] ?? trackerOperations(tracker(), settings)[workload as TrackerWorkload],
+  );
 }
