@@ -264,3 +264,13 @@ test('a scan has the records of all partitions, and none of other collections', 
       ['a', 'b', 'b2', 'c'],
     ]);
   }));
+
+test('a cursor continues after an entry of the greatest length', () =>
+  withDb(async (db) => {
+    const issues = issuesOf(db);
+    const length = 1_024 - 'collection/{acme}/issues/index/bySlug/~#'.length;
+    for (const [number, letter] of ['a', 'b'].entries())
+      await issues.insert({ tenant, number, slug: letter.repeat(length) });
+    const { cursor } = await issues.list('bySlug', { tenant }, { limit: 1 });
+    expect(numbersOf(await issues.list('bySlug', { tenant }, { cursor, limit: 1_000 }))).toEqual([1]);
+  }));

@@ -1,5 +1,6 @@
 import { quote } from '@flotilla/base';
 import { InvalidArgumentError } from '../errors.ts';
+import { AFTER_PART, PART_END } from './key-parts.ts';
 
 /** The keys and the records of collections. Clients of all versions share them, so a change needs a new `LAYOUT`. */
 
@@ -72,10 +73,15 @@ export interface Span {
   readonly to: string;
 }
 
+/** Returns the start of the keys that follow this one. It is no longer than a key of parts, which may be of the greatest length. */
+export function keyAfter(key: string): string {
+  return key.endsWith(PART_END) ? key.slice(0, -1) + AFTER_PART : `${key}\0`;
+}
+
 /** Returns the keys with a prefix that ends with an ASCII character. With `after`, they follow `prefix + after`. */
 export function spanOf(prefix: string, after?: string): Span {
   const to = prefix.slice(0, -1) + String.fromCharCode(prefix.charCodeAt(prefix.length - 1) + 1);
-  return { from: after === undefined ? prefix : `${prefix}${after}\0`, to };
+  return { from: after === undefined ? prefix : keyAfter(prefix + after), to };
 }
 
 export function checkName(what: string, name: unknown): asserts name is string {

@@ -24,7 +24,7 @@ import { incomplete, notReady } from './violations.ts';
 /** Reads pages and counts. The definition that says whether an index is ready is always of the same instant. */
 
 const LIMIT_DEFAULT = 100;
-const LIMIT_MAX = 500;
+const LIMIT_MAX = 1_000;
 
 export const listRules: OptionRules<ListOptions> = {
   options: { limit: 'value', cursor: 'value', reverse: 'boolean', onInvalid: 'value', ...callOptions },
@@ -129,7 +129,8 @@ async function entriesAtOnce(model: Model, query: PageQuery, limit: TimeLimit): 
 
 export async function rowsNow(model: Model, query: PageQuery, limit: TimeLimit): Promise<Rows> {
   const atOnce = query.index === undefined ? recordsAtOnce : entriesAtOnce;
-  const rows = isEmpty(query.range) ? NO_ROWS : await atOnce(model, query, limit);
+  const isShort = query.range.limit <= limits.mappedScanEntries && !isEmpty(query.range);
+  const rows = isShort ? await atOnce(model, query, limit) : undefined;
   const body = (tx: Tx): Promise<Rows> =>
     rowsIn(transactionReads(tx as TransactionBuffer, model.scope, query.prefix), model, query);
   return rows ?? ((await runTransaction(model.scope, body, limit.next())) as Rows);

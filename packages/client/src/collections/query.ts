@@ -5,7 +5,7 @@ import { type Fields, isPlain } from '../json/tree.ts';
 import { typeName } from '../options/check.ts';
 import { checkFields, prefixOf } from './address.ts';
 import { AFTER_PART, boundsOfType, encodePart, NULL_PART, PART_END } from './key-parts.ts';
-import { entriesOf, type Index, PRIMARY, RECORDS, type Span, spanOf } from './layout.ts';
+import { entriesOf, type Index, keyAfter, PRIMARY, RECORDS, type Span, spanOf } from './layout.ts';
 import type { Model } from './model.ts';
 
 /** Turns the conditions of a query and its cursor into a range of keys. */
@@ -116,5 +116,5 @@ export function afterCursor(span: Span, cursor: unknown, reverse: boolean): Span
     throw new InvalidArgumentError(
       'the cursor is not from this query: repeat its index and conditions, or start without a cursor',
     );
-  return reverse ? { from: span.from, to: key } : { from: `${key}\0`, to: span.to };
+  return reverse ? { from: span.from, to: key } : { from: keyAfter(key), to: span.to };
 }

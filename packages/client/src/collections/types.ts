@@ -90,7 +90,7 @@ export type Where<T, Shape, Name> = PartitionOf<T, Shape> & Conditions<T, Fields
 
 /** The options of `list`. */
 export interface ListOptions extends CallOptions {
-  /** The most records of the page, from 1 to 500. Default: 100. */
+  /** The most records of the page, from 1 to 1,000. Default: 100. */
   readonly limit?: number;
   /** Continues after the page that returned this cursor. Undefined starts at the beginning. */
   readonly cursor?: string | undefined;
