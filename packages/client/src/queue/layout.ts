@@ -90,8 +90,8 @@ export interface ScheduleRecord extends RuleStart {
   readonly former?: readonly RuleStart[] | undefined;
   /** Set once a declaration has replaced another. */
   readonly lease?: ScheduleLease | undefined;
-  /** How often the schedule was removed. A process notices a removal by it, even if the name was declared again since. */
-  readonly removals?: number | undefined;
+  /** When the schedule was last removed. A process notices a removal by it, even if the name was declared again since. */
+  readonly removedAt?: number | undefined;
 }
 
 /** A timer with its exact key and value, which a transition checks. */
@@ -198,11 +198,11 @@ function isRuleStart(value: unknown): boolean {
 
 export function decodeSchedule(scope: Scope, record: KeyRecord): ScheduleRecord | Unreadable {
   return decode(scope, record, (fields) => {
-    const { at, offset = 0, removals = 0, former = [], lease = { declared: 0, until: 0 } } = fields;
+    const { at, offset = 0, removedAt = 0, former = [], lease = { declared: 0, until: 0 } } = fields;
     const { declared, until }: Fields = Object(lease);
     return (
-      [at, declared, until].every(isTime) &&
-      [offset, removals].every(Number.isSafeInteger) &&
+      [at, removedAt, declared, until].every(isTime) &&
+      Number.isSafeInteger(offset) &&
       Array.isArray(former) &&
       [fields, ...former].every(isRuleStart)
     );

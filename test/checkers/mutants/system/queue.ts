@@ -60,14 +60,21 @@ const rows: readonly Row[] = [
     'a running schedule ends when its record is marked as removed',
     ['unschedule ends'],
     schedules,
-    advance('removals > this.#removals || stored?.rule === REMOVED', 'false'),
+    advance('stored !== undefined && this.#isRemoved(stored)', 'false'),
   ],
   [
     'removed-schedule-resumed',
     'a running schedule notices a removal that a declaration has followed',
     ['at once after unschedule'],
     schedules,
-    advance('removals > this.#removals', 'false'),
+    advance('removedAt >= start.at', 'false'),
+  ],
+  [
+    'schedule-ended-by-a-restore',
+    'a restored record does not end a schedule that was declared after its removal',
+    ['restored record'],
+    schedules,
+    advance('removedAt >= start.at', 'true'),
   ],
   [
     'occurrence-lost-after-a-rollback',

@@ -165,6 +165,29 @@ test.each([2_000, 3_000])(
     }),
 );
 
+test.each([true, false])(
+  'a restored record with an earlier removal ends no schedule (declared before its loss: %s)',
+  (isEarly) =>
+    withStart(async (db, cluster, start) => {
+      const { times } = logOccurrences(db);
+      const mail = db.queue('mail');
+      const declare = () => mail.schedule('digest', 1, { every: 2_000 });
+      declare();
+      await mail.unschedule('digest');
+      const again = declare();
+      await cluster.advance(1_000);
+      const key = `${PREFIX}s/digest`;
+      const saved = (await db.get(key))?.text() ?? '';
+      if (!isEarly) await again.close();
+      await db.delete(key);
+      if (!isEarly) declare();
+      await cluster.advance(2_000);
+      await db.put(key, saved);
+      await cluster.advance(4_000);
+      expect(secondsAfter(start, times)).toEqual([2, 4, 6]);
+    }),
+);
+
 test('a process with other zone data does not add an occurrence again', () =>
   withClient(async (db, cluster) => {
     const { times } = logOccurrences(db);

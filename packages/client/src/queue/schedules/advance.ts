@@ -65,8 +65,8 @@ export class ScheduleAdvancer {
   #from = Number.POSITIVE_INFINITY;
   /** Orders the declarations. It is 0 if there was no other, and undefined until the first success. */
   #declared: number | undefined;
-  /** The record's number of removals at the last success. A restore can lower it. */
-  #removals: number | undefined;
+  /** The time of the first success, and the removal that the record had then. */
+  #start: { readonly at: number; readonly removedAt: number | undefined } | undefined;
   /** Undefined after an error, because an outage also keeps the other processes from renewing their lease. */
   #last: Step | undefined;
   /** The monotonic time since which the record has been in the future. */
@@ -83,12 +83,11 @@ export class ScheduleAdvancer {
     this.#from = Math.min(this.#from, now);
     const last = this.#last;
     this.#last = undefined;
-    let removals = 0;
+    let removedAt: number | undefined;
     const body = async (tx: Tx): Promise<Step> => {
       const stored = await readSchedule(tx, this.#scope, this.#declaration.name);
-      removals = stored?.removals ?? 0;
-      if (this.#removals !== undefined && (removals > this.#removals || stored?.rule === REMOVED))
-        return { state: 'removed' };
+      removedAt = stored?.removedAt;
+      if (stored !== undefined && this.#isRemoved(stored)) return { state: 'removed' };
       return this.#advanceIn(tx, stored, now, last);
     };
     const step = await traced(
@@ -96,7 +95,7 @@ export class ScheduleAdvancer {
       'transaction',
       runTransaction(this.#scope, body, {}) as Promise<Step>,
     );
-    this.#removals = removals;
+    this.#start ??= { at: now, removedAt };
     if (step.state === 'current') {
       this.#from = Math.max(this.#from, step.at);
       this.#declared = step.declared;
@@ -104,6 +103,14 @@ export class ScheduleAdvancer {
     this.#last = step;
     this.#aheadSinceMs = undefined;
     return step;
+  }
+
+  /** A restore can bring back the time of a removal that preceded this declaration. */
+  #isRemoved({ rule, removedAt }: ScheduleRecord): boolean {
+    const start = this.#start;
+    if (start === undefined) return false;
+    if (rule === REMOVED) return true;
+    return removedAt !== undefined && removedAt !== start.removedAt && removedAt >= start.at;
   }
 
   async #advanceIn(
@@ -144,7 +151,7 @@ export class ScheduleAdvancer {
     const record = {
       ...(await this.#addDue(tx, withRule(found, rule, this.#from), now)),
       digest,
-      removals: stored?.removals,
+      removedAt: stored?.removedAt,
       lease: isContested
         ? { declared: Math.max(declared, isOwn ? (lease?.declared ?? 0) : 0), until: wakeAt }
         : undefined,

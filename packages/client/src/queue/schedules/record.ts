@@ -3,6 +3,7 @@ import type { CallOptions } from '../../promise-operations.ts';
 import { runTransaction } from '../../transactions/run.ts';
 import type { Tx } from '../../transactions/types.ts';
 import { decodeSchedule, encode, isUnreadable, SCHEDULES, type ScheduleRecord } from '../layout.ts';
+import { clusterNow } from '../time.ts';
 
 /** Reads and changes the record of a schedule. */
 
@@ -30,8 +31,8 @@ export function removeSchedule(scope: Scope, name: string, options: CallOptions)
   const body = async (tx: Tx): Promise<boolean> => {
     const record = await readSchedule(tx, scope, name);
     if (record === undefined || record.rule === REMOVED) return false;
-    const removals = (record.removals ?? 0) + 1;
-    tx.put(SCHEDULES + name, encode({ rule: REMOVED, since: 0, at: record.at, removals }));
+    const removedAt = Math.max(await clusterNow(scope, options), (record.removedAt ?? 0) + 1);
+    tx.put(SCHEDULES + name, encode({ rule: REMOVED, since: 0, at: record.at, removedAt }));
     return true;
   };
   return runTransaction(scope, body, options) as Promise<boolean>;
