@@ -231,19 +231,23 @@ test.each([
     await using _worker = payments().work(() => Promise.reject(new Error('declined')), { onError: () => {} });
     await until('the failure', () => db.get(`${PAY}failed/${id}`));
   };
-  const postpone = (id: string, delay: number) => payments().add(1, { id, delay, ifExists: 'replace' });
+  const postpone = (id: string, delay: number) => payments().add(delay, { id, delay, ifExists: 'replace' });
+  const records = async () =>
+    (await Array.fromAsync(db.scan({ prefix: PAY })))
+      .map((record) => [record.key, record.text()])
+      .filter(([key]) => !key?.includes('flotilla/lock/'));
   await fail('retried');
   for (const id of ['fails', 'replaced']) await postpone(id, 3_600_000);
-  const copied = await keysOf();
+  const copied = await records();
   const dest = temporaryDirectory();
   await run(`backup create ${dest}`);
   await fail('fails');
   for (const id of ['retried', 'replaced']) await postpone(id, 7_200_000);
-  const current = await keysOf();
+  const current = await records();
   const { out } = await call(['dump', 'shop/', '--from-backup', dest]);
   const line = command.replace('restore', `restore ${dest} --prefix shop/`).replace('load', 'load -');
   expect(await run(`${line} --queues`, out)).toMatchObject({ code: 0 });
-  expect(await keysOf()).toEqual(resets ? copied : current);
+  expect(await records()).toEqual(resets ? copied : current);
 });
 
 test('continues an interrupted restore if no worker has run', async () => {

@@ -1,6 +1,6 @@
 import { binaryText, concatBytes, utf8Encode } from '@flotilla/base';
 import { queuePrefixLength } from '@flotilla/wire/internal/work-queues';
-import { encode, FAILURES, POINTERS, RUNNING, timerKey } from './layout.ts';
+import { encode, FAILURES, POINTERS, RUNNING, SCHEDULES, timerKey } from './layout.ts';
 
 /** What the commands that copy records know about the keys of queues (docs/internals/backups.md#work-queues). */
 
@@ -20,6 +20,10 @@ export function queuePrefixOf(key: Uint8Array): Uint8Array | undefined {
 /** Whether a prefix that contains a queue's records selects only that queue. It does once it has the closing brace. */
 export function namesQueue(prefix: Uint8Array, queue: Uint8Array): boolean {
   return prefix.length >= queue.length - 1;
+}
+
+export function isScheduleKey(queue: Uint8Array, key: Uint8Array): boolean {
+  return binaryText(key.subarray(queue.length)).startsWith(SCHEDULES);
 }
 
 /** A record of the state of a job, with the keys of the others. */

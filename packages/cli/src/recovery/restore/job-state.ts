@@ -1,6 +1,6 @@
 import { equalBytes } from '@flotilla/base';
 import type { Db, SavedRecord } from '@flotilla/client';
-import { type JobKey, jobKeyOf, timerOfPointer } from '@flotilla/client/internal/queue-keys';
+import { isScheduleKey, type JobKey, jobKeyOf, timerOfPointer } from '@flotilla/client/internal/queue-keys';
 
 /** A job has either a timer with its pointer, or a failure record. A copy must leave it in one state: its own, or the cluster's. */
 
@@ -21,13 +21,13 @@ export async function hasOtherState(database: Db, queue: Uint8Array, key: Uint8A
   return timer !== undefined && !equalBytes(timer, key);
 }
 
-/** Whether the record is a pointer that has another value in the cluster. */
-export async function isChangedPointer(
+/** Whether the record belongs to a job, and has another value in the cluster. */
+export async function isChangedJobRecord(
   database: Db,
   queue: Uint8Array,
   { key, value }: Copied,
 ): Promise<boolean> {
-  const live = jobKeyOf(queue, key)?.kind === 'pointer' ? await database.get(key) : undefined;
+  const live = isScheduleKey(queue, key) ? undefined : await database.get(key);
   return live !== undefined && !equalBytes(live.value, value);
 }
 

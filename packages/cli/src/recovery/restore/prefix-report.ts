@@ -115,7 +115,7 @@ export class PrefixReport {
       await output.line('further keys are not shown: --json lists all');
     const changes = [
       `${plan ? 'would create' : 'created'} ${plural(created, 'key')}`,
-      overwrite && `${plan ? 'overwrite' : 'overwrote'} ${formatCount(overwritten)}`,
+      (overwrite || overwritten > 0) && `${plan ? 'overwrite' : 'overwrote'} ${formatCount(overwritten)}`,
       deleteExtra && `${plan ? 'delete' : 'deleted'} ${formatCount(deleted)}`,
     ];
     const parts = [

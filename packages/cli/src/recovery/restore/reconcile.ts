@@ -6,7 +6,7 @@ import { isLockKey } from '@flotilla/wire';
 import { isMarkerRecord, skipReason } from '../../data/transfer/copy-rules.ts';
 import { leaseForImport } from '../../data/transfer/large-values.ts';
 import type { Batches } from '../source/record-sorter.ts';
-import { hasOtherState, isChangedPointer } from './job-state.ts';
+import { hasOtherState, isChangedJobRecord } from './job-state.ts';
 import type { QueueGuard } from './queue-guard.ts';
 import { WriteWindow } from './write-window.ts';
 
@@ -126,8 +126,8 @@ async function keepsLive(
   const queue = queuePrefixOf(saved.key);
   if (queue === undefined) return live !== undefined;
   if (live === undefined) return !deleteExtra && hasOtherState(database, queue, saved.key);
-  // `deleteExtra` deletes the current timer of a job, so it must reset the pointer too.
-  return !(deleteExtra && (await isChangedPointer(database, queue, saved)));
+  // `deleteExtra` deletes the current state of a job, so it must reset the job's other records too.
+  return !(deleteExtra && (await isChangedJobRecord(database, queue, saved)));
 }
 
 async function restoreKey(
