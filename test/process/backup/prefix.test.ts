@@ -151,8 +151,9 @@ describe('restore --prefix', () => {
     const seen = await Array.fromAsync(db.scan({ withTtl: true }));
     const raced = ['p/changed', 'p/extra', 'p/lost', 'p/timed'].map((key) => [key, 'raced'] as const);
     const { scan } = Db.prototype;
-    // The first two scans check and restore the receipts.
+    // The first three scans check and restore the receipts.
     vi.spyOn(Db.prototype, 'scan')
+      .mockImplementationOnce(scan)
       .mockImplementationOnce(scan)
       .mockImplementationOnce(scan)
       .mockImplementationOnce(async function* () {
@@ -215,7 +216,7 @@ test('dump --from-backup is sorted, and load plans it and adds its absent keys',
   const dest = await backUp({ 'p/c': '3', 'p/a': '1', 'p/b': '2', q: '5' });
   const { out } = await call(['dump', 'p/', '--from-backup', dest]);
   expect(out.split('\n').map((line) => JSON.parse(line))).toEqual([
-    { key: 'p/a', value: '1', dump: 'first' },
+    { key: 'p/a', value: '1', dump: 'first', dumpOf: { prefixHex: '702f', requests: [] } },
     { key: 'p/b', value: '2' },
     { key: 'p/c', value: '3' },
     { key: 'p/d', value: '4', expiresAt, dump: 'last of 4' },
@@ -389,6 +390,29 @@ describe('request IDs', () => {
     expect([await pay('a/', '1'), await pay('other/', '1')]).toEqual([false, false]);
   });
 
+  test('need a choice after a deletion, beside a kept key, and for a part of their prefix', async () => {
+    await pay('p/', '1');
+    const dest = await backUp({ 'q/total': '0' });
+    const restore = `restore ${dest} --prefix`;
+    const differ = (text: string) => ({ code: 1, err: expect.stringContaining(`request IDs of ${text}`) });
+    expect(await run(`${restore} p/ --to-prefix q/`)).toMatchObject(differ('"q/"'));
+    expect(await run(`${restore} p/total --to-prefix r/total`)).toMatchObject(differ('"r/"'));
+    expect(await db.count({ prefix: 'flotilla/request/' })).toBe(1);
+    await db.delete('p/total');
+    await events(`${restore} p/total`);
+    await pay('p/', '2');
+    await db.deleteRange({ prefix: 'p/' });
+    expect(await run(`${restore} p/`)).toMatchObject(differ('"p/"'));
+    const reset = '--overwrite --delete-extra --reset-request-ids';
+    const part = await run(`${restore} p/total ${reset}`);
+    expect([part.code, part.err]).toEqual([1, expect.stringContaining('copy the whole prefix "p/"')]);
+    expect(await contents('p/')).toEqual({});
+    await events(`${restore} p/ ${reset}`);
+    expect([await pay('p/', '2'), await contents('p/')]).toEqual([true, { 'p/total': '2' }]);
+    const { out } = await call(['dump', 'p/total', '--from-backup', dest]);
+    expect(await run('load -', out)).toMatchObject(differ('"p/"'));
+  });
+
   test.each([
     ['--reset-request-ids', true, '2'],
     ['--keep-request-ids', false, '1'],
@@ -400,9 +424,11 @@ describe('request IDs', () => {
     await pay('other/', '2');
     await events(line);
     await pay('p/', '2');
-    await events(plain);
-    for (const refused of [line, `${line} --plan`, `${plain} --overwrite`])
-      expect(await run(refused)).toMatchObject({ code: 1, err: expect.stringContaining('has 1 request ID') });
+    for (const refused of [plain, line, `${line} --plan`, `${plain} --overwrite`])
+      expect(await run(refused)).toMatchObject({
+        code: 1,
+        err: expect.stringContaining('request IDs of "p/"'),
+      });
     expect(await run(`${plain} --overwrite --reset-request-ids`)).toMatchObject({ code: 1 });
     expect(await contents('p/')).toEqual({ 'p/total': '2' });
     await events(`${line} ${flag}`);

@@ -179,7 +179,12 @@ describe('many keys', () => {
     await cluster.run(['put', 'dump/text', 'two\nlines "quoted"']);
     const dumped = await cluster.run(['dump', 'dump/']);
     expect(dumped.out.split('\n').map((line) => JSON.parse(line))).toEqual([
-      { key: 'dump/text', value: 'two\nlines "quoted"', dump: 'first' },
+      {
+        key: 'dump/text',
+        value: 'two\nlines "quoted"',
+        dump: 'first',
+        dumpOf: { prefixHex: '64756d702f', requests: [] },
+      },
       { keyHex: '64756d702fff', valueHex: '00ff', dump: 'last of 2' },
     ]);
     await cluster.run(['del', 'dump/text']);

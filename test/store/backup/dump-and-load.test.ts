@@ -113,23 +113,64 @@ test('the dump of a prefix has its request IDs, which a load renames with the ke
     expect([await copy.settle('1'), (await copy.get('total'))?.text()]).toEqual(['applied', '1']);
   }));
 
-test('a load does not undo later requests unless it is told to', () =>
+test.each(['k/', 'k/total', ''])(
+  'a load of "%s" does not undo later requests unless it is told to',
+  (prefix) =>
+    start().drive(async (cluster) => {
+      const root = await cluster.connect();
+      const db = root.namespace('k/');
+      await root.putMany([
+        ['a', '0'],
+        ['k/total', '0'],
+      ]);
+      const dumps = [];
+      for (const id of ['1', '2']) {
+        dumps.push((await run(cluster, ['dump', prefix])).out);
+        await pay(db, id);
+      }
+      const { version } = await root.put('a', 'later');
+      for (const out of dumps)
+        for (const flags of [[], ['--if-absent'], ['--plan']])
+          expect(await run(cluster, ['load', '-', ...flags], out)).toMatchObject({
+            code: 1,
+            err: expect.stringMatching(/differ in the request IDs.*--keep-request-ids\. Nothing was/),
+          });
+      expect([(await root.get('a'))?.version, (await db.get('total'))?.text()]).toEqual([version, '2']);
+      expect(await run(cluster, ['load', '-', '--keep-request-ids'], dumps[1])).toMatchObject({ code: 0 });
+      expect((await db.get('total'))?.text()).toBe('1');
+      const { out } = await run(cluster, ['dump', prefix]);
+      await db.settle('cancelled');
+      expect(await run(cluster, ['load', '-'], out)).toMatchObject({ code: 0 });
+    }),
+);
+
+test('a copy needs a choice if it would part keys from their request IDs', () =>
   start().drive(async (cluster) => {
-    const db = (await cluster.connect()).namespace('k/');
-    await pay(db, '1');
-    const { out } = await run(cluster, ['dump', 'k/']);
-    await pay(db, '2');
-    const load = async (...flags: string[]) => {
-      const { code, err } = await run(cluster, ['load', '-', ...flags], out);
-      return [
-        code,
-        /already has the request ID|another outcome/.exec(err)?.[0],
-        (await db.get('total'))?.text(),
-      ];
+    const db = await cluster.connect();
+    await pay(db.namespace('k/'), 'order:1');
+    await db.put('used/k/total', '0');
+    await db.settle('cancelled/k/order:1');
+    const copy = async (prefix: string, to: string) => {
+      const { out } = await run(cluster, ['dump', prefix]);
+      return (await run(cluster, ['load', '-', '--if-absent', '--prefix', to], out)).err;
     };
-    expect(await load()).toEqual([1, 'already has the request ID', '2']);
-    expect(await load('--if-absent')).toEqual([0, undefined, '2']);
-    expect(await load('--keep-request-ids')).toEqual([0, undefined, '1']);
-    await (await cluster.connect()).settle('new/k/1');
-    expect(await load('--if-absent', '--prefix', 'new/')).toEqual([1, 'another outcome', '1']);
+    expect(await copy('k/total', 'new/')).toContain('copy the whole prefix "k/"');
+    for (const to of ['used/', 'cancelled/']) expect(await copy('k/', to)).toContain(`IDs of "${to}k/"`);
+    expect([await copy('k/', 'new/'), await copy('k/total', 'new/')]).toEqual(['', '']);
+  }));
+
+test('request IDs of other prefixes hinder no load, and hide none that follow them', () =>
+  start().drive(async (cluster) => {
+    const db = await cluster.connect();
+    await db.put('app/k/total', '0');
+    const { out } = await run(cluster, ['dump', 'app/k/']);
+    await db.putMany(
+      Array.from({ length: 1_001 }, (_, at) => [`flotilla/request/app/a/${at}`, 'applied'] as const),
+    );
+    await pay(db, 'bare');
+    expect(await run(cluster, ['load', '-'], out)).toMatchObject({ code: 0 });
+    await pay(db.namespace('app/k/'), '1');
+    expect((await run(cluster, ['load', '-'], out)).err).toContain('IDs of "app/k/"');
+    expect((await run(cluster, ['dump', 'app/k/'])).out.match(/"key"/g)).toHaveLength(2);
+    expect(await run(cluster, ['load', '-'], '{"key":"app/k/total","value":"0"}')).toMatchObject({ code: 0 });
   }));

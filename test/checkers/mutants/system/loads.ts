@@ -106,10 +106,17 @@ const rows: readonly Row[] = [
   ],
   [
     'load-undoes-requests',
-    'a load overwrites no keys in a cluster that has its request IDs',
+    'a load writes nothing if the cluster has other request IDs',
     ['does not undo later requests'],
     dumps,
-    changeOf('cli/data/transfer/receipts.ts')('if (!ifAbsent)', 'if (ifAbsent === null)'),
+    changeOf('cli/data/transfer/receipt-check.ts')('level === -1 || copy.resets', 'level <= 0'),
+  ],
+  [
+    'load-ignores-enclosing-requests',
+    'a load compares the request IDs of the enclosing prefixes',
+    ['part keys from their request IDs'],
+    dumps,
+    changeOf('cli/data/transfer/receipt-check.ts')('if (level > 0)', 'if (level < -1)'),
   ],
 ];
 

@@ -13,16 +13,24 @@ export interface SourceCluster {
   readonly revision: number;
 }
 
+export interface DumpedPrefix {
+  readonly prefixHex: string;
+  /** The digests of its `ReceiptSummary`. */
+  readonly requests: readonly string[];
+}
+
 export interface DumpMarks {
   /** The last mark has the number of records. Absent in a dump of one record. */
   readonly dump?: 'first' | `last of ${number}` | undefined;
   /** In the first record of a dump of all keys. */
   readonly sourceCluster?: SourceCluster | undefined;
+  /** In the first record. */
+  readonly dumpOf?: DumpedPrefix | undefined;
 }
 
 /** Separates the marks of a record from its other fields. Returns undefined if it has none. */
 export function splitMarks(fields: Fields, ignored: readonly string[]): [DumpMarks, Fields] | undefined {
-  if (!('dump' in fields || SOURCE_FIELD in fields)) return undefined;
+  if (!('dump' in fields || 'dumpOf' in fields || SOURCE_FIELD in fields)) return undefined;
   const marks = Object.entries(fields).filter(
     ([name, value]) => isMark(name, value) && !ignored.includes(name),
   );
@@ -32,6 +40,14 @@ export function splitMarks(fields: Fields, ignored: readonly string[]): [DumpMar
 
 function isMark(name: string, value: unknown): boolean {
   if (name === 'dump') return typeof value === 'string' && /^(first|last of \d+)$/.test(value);
+  if (name === 'dumpOf')
+    return (
+      isObject(value) &&
+      typeof value.prefixHex === 'string' &&
+      /^(?:[\da-f]{2})*$/.test(value.prefixHex) &&
+      Array.isArray(value.requests) &&
+      value.requests.every((digest) => typeof digest === 'string')
+    );
   return (
     name === SOURCE_FIELD &&
     isObject(value) &&

@@ -1,8 +1,7 @@
 import { binaryText, plural } from '@flotilla/base';
 import type { WriteOptions } from '@flotilla/client';
 import { CommandFailure, ExitCode, type Failure, failureOf } from '../../framework/failure.ts';
-import type { SourceCluster } from './dump-marks.ts';
-import { RequestDecided } from './receipts.ts';
+import type { DumpMarks } from './dump-marks.ts';
 import type { LoadRecord } from './record.ts';
 import { type Entries, type Entry, MALFORMED_INPUT, malformedInput } from './source.ts';
 import { WorkersFound } from './workers-found.ts';
@@ -37,7 +36,7 @@ export interface LoadOptions {
   /** Reports a failed line. Awaited, so that a slow consumer applies backpressure. */
   readonly onFailure: (line: number, message: string, endsLoad: boolean) => Promise<void>;
   /** Awaited before the record that names the source is written. It rejects to stop the load. */
-  readonly onSource?: ((source: SourceCluster) => Promise<void>) | undefined;
+  readonly onSource?: ((marks: DumpMarks) => Promise<void>) | undefined;
   readonly onProgress: (stored: number) => void;
   /** Stops sending and waits for the writes in flight. */
   readonly signal?: AbortSignal;
@@ -147,7 +146,7 @@ export async function loadEntries(
       }
     } catch (error) {
       const failure = failureOf(error);
-      if (error instanceof WorkersFound || error instanceof RequestDecided) {
+      if (error instanceof WorkersFound) {
         endAt(line);
         interrupt(error);
       } else if (ifAbsent && failure.report.code === 'FLOTILLA_CONFLICT') counts.existing += 1;
@@ -178,7 +177,7 @@ export async function loadEntries(
         if (mustStop()) return;
         continue;
       }
-      if (record.sourceCluster !== undefined) await options.onSource?.(record.sourceCluster);
+      if ((record.dumpOf ?? record.sourceCluster) !== undefined) await options.onSource?.(record);
       const name = binaryText(record.key);
       // Backpressure: the input is not read while a write waits.
       // A full window is refilled by halves, which keeps the batches large.
@@ -219,7 +218,7 @@ export function loadFailure(name: string, summary: LoadSummary): CommandFailure 
     resumeLine === undefined || resumeLine === 1
       ? ''
       : `The lines before line ${resumeLine} have been processed. `;
-  // Beside workers or later requests, loading a record twice is not safe.
+  // Beside workers, loading a record twice is not safe.
   if (interruption?.report.code === 'FLOTILLA_CONFLICT') {
     const { exitCode, report } = interruption;
     return new CommandFailure(report.message, exitCode, report.code, report);

@@ -1,5 +1,6 @@
 import { startsWithBytes } from '@flotilla/base';
 import { IncompleteValues } from '../../data/transfer/large-values.ts';
+import { ReceiptSummary } from '../../data/transfer/receipt-summary.ts';
 import { withItsReceipts } from '../../data/transfer/receipts.ts';
 import type { Output } from '../../framework/output.ts';
 import { sourceClusterOf } from '../restore/continue-versions.ts';
@@ -17,17 +18,21 @@ export async function dumpFromBackup(
 ): Promise<void> {
   using receipts = new RecordSorter();
   using keys = new RecordSorter();
+  const summary = new ReceiptSummary(prefix);
+  const copied = withItsReceipts(prefix);
   const source = await readSource(output, dest, options, {
-    prefixes: withItsReceipts(prefix),
+    prefixes: withItsReceipts(prefix, summary.scope),
     take: async (records) => {
-      const { inside = [], outside = [] } = Object.groupBy(records, ({ key }) =>
+      for (const { key, value } of records) summary.add(key, value);
+      const selected = records.filter(({ key }) => copied.some((each) => startsWithBytes(key, each)));
+      const { inside = [], outside = [] } = Object.groupBy(selected, ({ key }) =>
         startsWithBytes(key, prefix) ? 'inside' : 'outside',
       );
       await Promise.all([keys.add(inside), receipts.add(outside)]);
     },
   });
   const incomplete = new IncompleteValues();
-  await printDump(output, prefix, async (print, setSource) => {
+  await printDump(output, prefix, summary, async (print, setSource) => {
     setSource(sourceClusterOf(source));
     for (const sorter of [receipts, keys])
       for await (const batch of sorter.sorted())

@@ -1,5 +1,6 @@
 import type { Db, KeyRecord, ReadOptions, SavedRecord } from '@flotilla/client';
 import { IncompleteValues } from '../../data/transfer/large-values.ts';
+import { ReceiptSummary } from '../../data/transfer/receipt-summary.ts';
 import { withItsReceipts } from '../../data/transfer/receipts.ts';
 import type { Context } from '../../framework/command-spec.ts';
 import { CommandFailure, ExitCode } from '../../framework/failure.ts';
@@ -42,15 +43,19 @@ async function withExpiry(
 
 async function* recordsOf(
   database: Db,
-  prefixes: readonly Uint8Array[],
+  dumped: Uint8Array,
+  summary: ReceiptSummary,
   read: ReadOptions,
   signal: AbortSignal,
   onRevision: (revision: number) => void,
 ): AsyncIterable<SavedRecord[]> {
-  if (read.read === 'linearizable') return yield* snapshotRecords(database, prefixes, signal, onRevision);
+  if (read.read === 'linearizable')
+    return yield* snapshotRecords(database, dumped, summary, signal, onRevision);
   // Only a snapshot reports the revisions, so the load must rely on its clock.
   onRevision(0);
-  for (const prefix of prefixes) {
+  const scope = await summary.readableScope(database, { ...read, signal });
+  await summary.read(scope, (range) => database.scan({ ...range, ...read, signal }));
+  for (const prefix of withItsReceipts(dumped)) {
     const scan = database.scan({ prefix, withTtl: true, ...read, signal });
     yield* savedRecords(scan, (record) => withExpiry(database, record, { ...read, signal }));
   }
@@ -60,18 +65,13 @@ async function* recordsOf(
 export async function dumpFromCluster(prefix: Uint8Array, context: Context): Promise<void> {
   const { output, globals } = context;
   const incomplete = new IncompleteValues();
-  await printDump(output, prefix, async (print, setSource) => {
+  const summary = new ReceiptSummary(prefix);
+  await printDump(output, prefix, summary, async (print, setSource) => {
     const database = await context.database(globals.timeoutGiven ? globals.timeoutMs : DUMP_TIMEOUT_MS);
     const onRevision = (revision: number): void => setSource({ id: database.clusterId, revision });
     await untilSignal(async (signal) => {
       try {
-        for await (const batch of recordsOf(
-          database,
-          withItsReceipts(prefix),
-          globals.read,
-          signal,
-          onRevision,
-        ))
+        for await (const batch of recordsOf(database, prefix, summary, globals.read, signal, onRevision))
           for (const record of batch) {
             if (output.closed) return;
             incomplete.add(record.key, record.value, record.expiresAt);

@@ -1,6 +1,7 @@
 import { startsWithBytes } from '@flotilla/base';
 import { exportRecords, withColdValues, withOfflineDirectory } from '@flotilla/server/recovery';
 import { resolveDataPath } from '@flotilla/server/texts';
+import { ReceiptSummary } from '../../data/transfer/receipt-summary.ts';
 import { withItsReceipts } from '../../data/transfer/receipts.ts';
 import { ExitCode, QuietExit } from '../../framework/failure.ts';
 import { warnOfOtherDirectories } from '../../framework/other-directories.ts';
@@ -22,16 +23,30 @@ export async function dumpFromDisk(
   };
   await withOfflineDirectory(resolveDataPath(directory), async ({ path, store, identity }) => {
     warnOfOtherDirectories(path, output);
-    const prefixes = withItsReceipts(prefix);
     const nowMs = Date.now();
-    function* selected(onRevision: (revision: number) => void): ReturnType<typeof exportRecords> {
-      for (const record of exportRecords(store, { note, damage }, { includeStale, onRevision })) {
+    function* selected(
+      prefixes: readonly Uint8Array[],
+      report: Parameters<typeof exportRecords>[1],
+      onRevision: (revision: number) => void,
+    ): ReturnType<typeof exportRecords> {
+      for (const record of exportRecords(store, report, { includeStale, onRevision })) {
         const isLive = record.expiresAt === 0 || record.expiresAt > nowMs;
         if (isLive && prefixes.some((each) => startsWithBytes(record.key, each))) yield record;
       }
     }
-    await printDump(output, prefix, async (print, setSource) => {
-      const records = selected((revision) => setSource({ id: identity.clusterId, revision }));
+    const summary = new ReceiptSummary(prefix);
+    await printDump(output, prefix, summary, async (print, setSource) => {
+      // The second pass reports the problems.
+      const ignore = (): void => {};
+      const receipts = selected(
+        summary.scope ? [summary.scope] : [],
+        { note: ignore, damage: ignore },
+        ignore,
+      );
+      for await (const { key, value } of withColdValues(receipts, store, ignore)) summary.add(key, value);
+      const records = selected(withItsReceipts(prefix), { note, damage }, (revision) =>
+        setSource({ id: identity.clusterId, revision }),
+      );
       for await (const record of withColdValues(records, store, damage)) {
         if (output.closed) break;
         await print(record);

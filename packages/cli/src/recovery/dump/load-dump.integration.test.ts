@@ -777,6 +777,11 @@ describe('conditions and expiry', () => {
   const found = (key: string, ttl?: number): KeyRecord =>
     Object.assign(new KeyRecord(key, Buffer.from(key), Buffer.from('v'), 1, 1), { ttl });
 
+  async function expectDump(line: string): Promise<void> {
+    const out = line.replace('}', ',"dumpOf":{"prefixHex":"61","requests":[]}}');
+    expect(await runInProcess(['dump', 'a', '--read', 'follower'])).toMatchObject({ code: 0, out });
+  }
+
   test('the time between dump and load counts against the TTL', async () => {
     scan.mockImplementation(
       () => Readable.from([found('a', 60_000), found('b', Number.POSITIVE_INFINITY)]) as never,
@@ -804,7 +809,7 @@ describe('conditions and expiry', () => {
     scan.mockImplementation(() => Readable.from([found('a', 60_000)]) as never);
     expiry.mockResolvedValue(current);
     get.mockResolvedValue(new KeyRecord('a', Buffer.from('a'), Buffer.from('new'), 2, 1));
-    expect(await runInProcess(['dump', 'a', '--read', 'follower'])).toMatchObject({ code: 0, out: line });
+    await expectDump(line);
   });
 
   test.each([
@@ -816,6 +821,6 @@ describe('conditions and expiry', () => {
     );
     expiry.mockResolvedValue({ ttl: 7, at: NOW + 7, version: 2 });
     get.mockResolvedValue(new KeyRecord('a', Buffer.from('a'), Buffer.from('new'), 3, 1));
-    expect(await runInProcess(['dump', 'a', '--read', 'follower'])).toMatchObject({ code: 0, out: line });
+    await expectDump(line);
   });
 });

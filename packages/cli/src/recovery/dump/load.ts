@@ -1,13 +1,21 @@
-import { binaryText, formatBytes, formatCount, formatDuration, plural } from '@flotilla/base';
+import {
+  binaryText,
+  concatBytes,
+  EMPTY_BYTES,
+  formatBytes,
+  formatCount,
+  formatDuration,
+  plural,
+} from '@flotilla/base';
 import { queuePrefixOf } from '@flotilla/client/internal/queue-keys';
 import { withClientRecords } from '../../data/transfer/client-records.ts';
-import { SOURCE_FIELD, type SourceCluster } from '../../data/transfer/dump-marks.ts';
+import { type DumpMarks, SOURCE_FIELD } from '../../data/transfer/dump-marks.ts';
 import { ignoring } from '../../data/transfer/fields.ts';
 import { withPrefix } from '../../data/transfer/key-prefix.ts';
 import { withImportLeases, withWholeValues } from '../../data/transfer/large-values.ts';
 import { type LoadSummary, type LoadTarget, loadEntries, loadFailure } from '../../data/transfer/load.ts';
 import { LoadPlan, planFailure } from '../../data/transfer/load-plan.ts';
-import { withReceiptChecks } from '../../data/transfer/receipts.ts';
+import { checkReceipts } from '../../data/transfer/receipt-check.ts';
 import { withoutRepeatedKeys } from '../../data/transfer/repeated-keys.ts';
 import type { Entries } from '../../data/transfer/source.ts';
 import { withWholeDumps } from '../../data/transfer/whole-dumps.ts';
@@ -60,6 +68,9 @@ class Failures {
   }
 }
 
+const RECEIPT_ADVICE =
+  'Load under an unused --prefix, or reset the keys and the IDs from a backup with restore --prefix';
+
 /** Opening such a file again may continue at its end. */
 const DESCRIPTOR = /^\/dev\/(stdin$|fd\/)/;
 
@@ -76,9 +87,9 @@ const NOTHING_DONE = {
 /** The target of the pass that checks a file. It stores nothing, and collects the sources and the queues. */
 class FileCheck implements LoadTarget {
   readonly queues = new Map<string, Uint8Array>();
-  readonly sources: SourceCluster[] = [];
+  readonly sources: DumpMarks[] = [];
 
-  async note(source: SourceCluster): Promise<void> {
+  async note(source: DumpMarks): Promise<void> {
     this.sources.push(source);
   }
 
@@ -141,9 +152,21 @@ export const loadCommand = defineCommand({
     const plan = options.plan ? new LoadPlan(database) : undefined;
     const startedAt = performance.now();
 
-    const raise = async (source: SourceCluster, signal: AbortSignal): Promise<void> => {
+    const prepare = async (
+      { dumpOf, sourceCluster: source }: DumpMarks,
+      signal: AbortSignal,
+    ): Promise<void> => {
+      if (dumpOf !== undefined && !options.keepRequestIds) {
+        const from = Uint8Array.fromHex(dumpOf.prefixHex);
+        const to = concatBytes(prefix ?? EMPTY_BYTES, from);
+        await checkReceipts(
+          database,
+          { from, to, digests: dumpOf.requests, resets: false, advice: RECEIPT_ADVICE },
+          signal,
+        );
+      }
       // Under a prefix, the keys have other names than those whose versions anyone knows.
-      if (!prefix?.length)
+      if (source !== undefined && !prefix?.length)
         await continueVersions(database, source, `add ${ignoring([SOURCE_FIELD], input)}`, {
           plan: plan !== undefined,
           signal,
@@ -169,13 +192,14 @@ export const loadCommand = defineCommand({
         prefix === undefined ? read : withPrefix(read, prefix),
         queueRule(options),
       );
-      const checked = options.keepRequestIds ? target : withReceiptChecks(target, database, options.ifAbsent);
-      const summary = await loadEntries(isChecked ? entries : withChecks(entries, options), checked, {
+      const summary = await loadEntries(isChecked ? entries : withChecks(entries, options), target, {
         continueOnError,
         ifAbsent: options.ifAbsent,
         signal,
         onFailure: (line, message, endsLoad) => failures.add(line, message, endsLoad),
-        onSource: (source) => (target instanceof FileCheck ? target.note(source) : raise(source, signal)),
+        onSource: isChecked
+          ? undefined
+          : (source) => (target instanceof FileCheck ? target.note(source) : prepare(source, signal)),
         onProgress: (stored) => progress.update(bytesRead, total, stored),
       });
       progress.clear();
@@ -187,7 +211,7 @@ export const loadCommand = defineCommand({
       const found = new FileCheck();
       const check = checksFirst ? await pass(found, false, signal) : undefined;
       if (check?.resumeLine !== undefined) return { ...check, ...NOTHING_DONE };
-      for (const source of found.sources) await raise(source, signal);
+      for (const source of found.sources) await prepare(source, signal);
       if (plan !== undefined || !options.queues)
         return pass(plan ?? withImportLeases(database), checksFirst, signal);
       const { GuardedQueues } = await import('./guarded-queues.ts');

@@ -2,6 +2,7 @@ import { plural } from '@flotilla/base';
 import type { SavedRecord } from '@flotilla/client';
 import type { DumpMarks, SourceCluster } from '../../data/transfer/dump-marks.ts';
 import type { Fields } from '../../data/transfer/fields.ts';
+import type { ReceiptSummary } from '../../data/transfer/receipt-summary.ts';
 import { dumpFields } from '../../data/transfer/record.ts';
 import { CommandFailure, failureOf } from '../../framework/failure.ts';
 import type { Output } from '../../framework/output.ts';
@@ -10,11 +11,13 @@ type Print = (record: SavedRecord) => Promise<void>;
 
 /**
  * Runs an export, and marks its first and last records, so that `load` refuses an incomplete dump. If it fails, the output
- * ends with a line that `load` refuses, because a pipeline can hide the exit code. `work` names the source before it prints.
+ * ends with a line that `load` refuses, because a pipeline can hide the exit code. Before `work` prints, it names the source
+ * and fills the summary.
  */
 export async function printDump(
   output: Output,
   prefix: Uint8Array,
+  receipts: ReceiptSummary,
   work: (print: Print, setSource: (source: SourceCluster) => void) => Promise<void>,
 ): Promise<void> {
   let printed = 0;
@@ -26,7 +29,10 @@ export async function printDump(
     held = undefined;
     if (fields === undefined) return;
     let marks: DumpMarks | undefined = isLast ? { dump: `last of ${printed + 1}` } : undefined;
-    if (printed++ === 0) marks = { dump: isLast ? undefined : 'first', sourceCluster };
+    if (printed++ === 0) {
+      const dumpOf = { prefixHex: prefix.toHex(), requests: receipts.digests };
+      marks = { dump: isLast ? undefined : 'first', sourceCluster, dumpOf };
+    }
     await output.value(marks === undefined ? fields : { ...fields, ...marks });
   };
   try {

@@ -1,5 +1,7 @@
 import { FlotillaError } from '@flotilla/base';
 import type { Db, SavedRecord } from '@flotilla/client';
+import type { ReceiptSummary } from '../../data/transfer/receipt-summary.ts';
+import { withItsReceipts } from '../../data/transfer/receipts.ts';
 import { CommandFailure, failureOf } from '../../framework/failure.ts';
 import { endOf, savedRecords } from './scanned-records.ts';
 
@@ -24,23 +26,26 @@ function withAdvice(error: unknown, isOpen: boolean): unknown {
   return new CommandFailure(`${report.message}. ${advice}. ${WITHOUT_SNAPSHOT}`, exitCode, code, report);
 }
 
-/** Reads the records of some prefixes as they were at one instant. */
+/** Reads the receipts and the records of a prefix as they were at one instant. It fills the summary first. */
 export async function* snapshotRecords(
   database: Db,
-  prefixes: readonly Uint8Array[],
+  dumped: Uint8Array,
+  summary: ReceiptSummary,
   signal: AbortSignal,
   onRevision: (revision: number) => void,
 ): AsyncGenerator<SavedRecord[]> {
-  const openedAt = Date.now();
   let isOpen = false;
   try {
-    await using snapshot = await database.snapshot({ prefixes, signal });
+    const scope = await summary.readableScope(database, { signal });
+    const openedAt = Date.now();
+    await using snapshot = await database.snapshot({ prefixes: withItsReceipts(dumped, scope), signal });
     isOpen = true;
     onRevision(snapshot.revision);
     // The command may be waiting for its output, and must not keep the stores' memory meanwhile.
     signal.addEventListener('abort', () => void snapshot.close());
+    await summary.read(scope, (range) => snapshot.scan({ ...range, signal }));
     // A TTL in a snapshot counts from its instant, however late it is read.
-    for (const prefix of prefixes)
+    for (const prefix of withItsReceipts(dumped))
       yield* savedRecords(
         snapshot.scan({ prefix, withTtl: true, signal }),
         async ({ keyBytes: key, value, ttl }) => ({

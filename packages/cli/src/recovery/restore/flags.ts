@@ -37,7 +37,7 @@ export const prefixFlags = {
   resetRequestIds: ['--reset-request-ids', 'also reset the request IDs; later requests can be applied again'],
   keepRequestIds: [
     '--keep-request-ids',
-    'reset keys but not the request IDs; later requests lose their effects',
+    'continue although the request IDs differ; requests can lose their effects',
   ],
   plan: ['--plan', 'dry run; show what would change'],
   all: ['--all', 'allow an empty prefix, which matches every key'],

@@ -1,18 +1,10 @@
-import { equalBytes, plural, utf8Encode } from '@flotilla/base';
-import type { Db, SavedRecord } from '@flotilla/client';
-import { CANCELLED_RECEIPT } from '@flotilla/wire';
-import { CommandFailure } from '../../framework/failure.ts';
-import { RecordSorter } from '../source/record-sorter.ts';
+import { equalBytes } from '@flotilla/base';
+import type { Db } from '@flotilla/client';
+import { isCancelled } from '../../data/transfer/receipt-summary.ts';
+import type { Batches } from '../source/record-sorter.ts';
 import { type KeyRules, put, type ReconcileOptions, reconcile } from './reconcile.ts';
 
-/** The receipts in the restore of a prefix. A receipt does not say which keys its request wrote, so the operator decides on later ones. */
-
-const CANCELLED = utf8Encode(CANCELLED_RECEIPT);
-
-const CHOICE =
-  'Add --reset-request-ids or --keep-request-ids. ' +
-  'With --reset-request-ids, which needs --overwrite and --delete-extra, those requests can be applied again, and then repeat their effects outside the prefix. ' +
-  'With --keep-request-ids, they keep their outcome, and their effects on the keys that are reset are lost';
+/** Writes the receipts in the restore of a prefix. */
 
 type Options = Pick<ReconcileOptions, 'plan' | 'signal' | 'report'>;
 
@@ -24,7 +16,7 @@ function rulesOf(replaces: boolean): KeyRules {
     { deleteExtra, plan },
   ) => {
     // A cancelled request has written nothing, and its caller relies on that for good.
-    if (!deleteExtra || (value !== undefined && equalBytes(value, CANCELLED))) return 'extra';
+    if (!deleteExtra || (value !== undefined && isCancelled(value))) return 'extra';
     if (!plan) await database.delete(keyBytes, { ifVersion: version });
     return 'deleted';
   };
@@ -39,64 +31,18 @@ function rulesOf(replaces: boolean): KeyRules {
   return { restore, remove };
 }
 
-export class PrefixReceipts implements Disposable {
-  readonly #database: Db;
-  /** Undefined if the target can have no receipts. */
-  readonly #prefix: Uint8Array | undefined;
-  /** A sorter can be read only once. */
-  readonly #checked = new RecordSorter();
-  readonly #restored = new RecordSorter();
-
-  constructor(database: Db, prefix: Uint8Array | undefined) {
-    this.#database = database;
-    this.#prefix = prefix;
-  }
-
-  get count(): number {
-    return this.#restored.count;
-  }
-
-  async add(records: readonly SavedRecord[]): Promise<void> {
-    await Promise.all([this.#checked.add(records), this.#restored.add(records)]);
-  }
-
-  /** Refuses a restore after which a receipt would not match the keys. */
-  async check(resetsKeys: boolean, signal: AbortSignal): Promise<void> {
-    let count = 0;
-    const report: Options['report'] = (outcome) => {
-      if (outcome === 'overwritten' || outcome === 'deleted') count++;
-      return undefined;
-    };
-    await this.#reconcile(this.#checked, true, resetsKeys, { plan: true, signal, report });
-    if (count > 0)
-      throw new CommandFailure(
-        `nothing was written, because the cluster has ${plural(count, 'request ID')} of the prefix with an outcome that the backup lacks. ${CHOICE}`,
-      );
-  }
-
-  restore(resets: boolean, options: Options): Promise<void> {
-    return this.#reconcile(this.#restored, resets, resets, options);
-  }
-
-  [Symbol.dispose](): void {
-    this.#checked[Symbol.dispose]();
-    this.#restored[Symbol.dispose]();
-  }
-
-  async #reconcile(
-    saved: RecordSorter,
-    replaces: boolean,
-    deleteExtra: boolean,
-    options: Options,
-  ): Promise<void> {
-    const prefix = this.#prefix;
-    if (prefix === undefined) return;
-    // With `overwrite`, the scan has the values.
-    await reconcile(
-      this.#database,
-      saved.sorted(),
-      { ...options, prefix, overwrite: true, deleteExtra },
-      rulesOf(replaces),
-    );
-  }
+export function restoreReceipts(
+  database: Db,
+  saved: Batches,
+  prefix: Uint8Array,
+  resets: boolean,
+  options: Options,
+): Promise<void> {
+  // With `overwrite`, the scan has the values.
+  return reconcile(
+    database,
+    saved,
+    { ...options, prefix, overwrite: true, deleteExtra: resets },
+    rulesOf(resets),
+  );
 }

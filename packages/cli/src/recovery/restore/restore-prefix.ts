@@ -7,6 +7,8 @@ import { limits } from '@flotilla/wire';
 import { QUEUE_CHOICE } from '../../data/transfer/copy-rules.ts';
 import { SOURCE_FIELD } from '../../data/transfer/dump-marks.ts';
 import { checkPartsWithin } from '../../data/transfer/large-values.ts';
+import { checkReceipts } from '../../data/transfer/receipt-check.ts';
+import { ReceiptSummary } from '../../data/transfer/receipt-summary.ts';
 import { movedKey, receiptsOf, withItsReceipts } from '../../data/transfer/receipts.ts';
 import { WorkersFound } from '../../data/transfer/workers-found.ts';
 import type { Context } from '../../framework/command-spec.ts';
@@ -18,7 +20,7 @@ import { RecordSorter } from '../source/record-sorter.ts';
 import { continueVersions, sourceClusterOf } from './continue-versions.ts';
 import type { PrefixOptions } from './flags.ts';
 import { historyAdvice } from './history-advice.ts';
-import { PrefixReceipts } from './prefix-receipts.ts';
+import { restoreReceipts } from './prefix-receipts.ts';
 import { PrefixReport } from './prefix-report.ts';
 import { QueueGuard } from './queue-guard.ts';
 import { reconcile } from './reconcile.ts';
@@ -73,6 +75,8 @@ function renamed(record: SavedRecord, { from, to, hex }: Request, isId: boolean)
 }
 
 const WITHOUT_VERSIONS = `pipe dump --from-backup into load - --ignore-fields ${SOURCE_FIELD}`;
+const RECEIPT_ADVICE =
+  'To reset both, add --overwrite --delete-extra --reset-request-ids: later requests can then be applied again, and repeat their effects outside the prefix';
 const QUEUES_NAMED = 20;
 
 function choiceNeeded(queues: Uint8Array[], hex: boolean): CommandFailure {
@@ -123,12 +127,20 @@ export async function restorePrefix(
     } else if (needsChoice) undecided.set(binaryText(queue), queue);
   };
   const savedIds = receiptsOf(from);
-  using receipts = new PrefixReceipts(database, receiptsOf(to));
+  const liveIds = receiptsOf(to);
+  const summary = new ReceiptSummary(from);
+  using receipts = new RecordSorter();
   const moved = (records: SavedRecord[], isId: boolean): SavedRecord[] =>
     equalBytes(from, to) ? records : records.map((record) => renamed(record, request, isId));
   const take = async (records: readonly SavedRecord[]): Promise<void> => {
+    for (const { key, value, expiresAt } of records)
+      if (expiresAt === 0 || expiresAt > Date.now()) summary.add(key, value);
     const { ids = [], keys = [] } = Object.groupBy(records, ({ key }) =>
-      savedIds !== undefined && startsWithBytes(key, savedIds) ? 'ids' : 'keys',
+      savedIds !== undefined && startsWithBytes(key, savedIds)
+        ? 'ids'
+        : startsWithBytes(key, from)
+          ? 'keys'
+          : 'others',
     );
     for (const { key, value } of keys) checkPartsWithin(from, key, value, hex);
     const targets = moved(keys, false);
@@ -139,7 +151,7 @@ export async function restorePrefix(
     // Finds a missing permission before the backup is read, which can take long.
     await database.count({ prefix: to, limit: 1, signal });
     const source = await readSource(output, dest, options, {
-      prefixes: withItsReceipts(from),
+      prefixes: withItsReceipts(from, summary.scope),
       take,
       signal,
       liveId: database.clusterId,
@@ -160,8 +172,13 @@ export async function restorePrefix(
       for await (const { keyBytes } of database.keys({ prefix: to, signal }))
         noteQueueOf(keyBytes, request.deleteExtra);
     if (undecided.size > 0) throw choiceNeeded([...undecided.values()], hex);
-    if (!options.resetRequestIds && !options.keepRequestIds)
-      await receipts.check(request.overwrite || request.deleteExtra, signal);
+    const resets = options.resetRequestIds;
+    if (!options.keepRequestIds)
+      await checkReceipts(
+        database,
+        { from, to, digests: summary.digests, resets, advice: RECEIPT_ADVICE },
+        signal,
+      );
     // A relative time, or the latest backup, would select a later state in the next run.
     const again = `run the command again with --id ${backupId}${options.at === undefined ? '' : ' in place of --at'}`;
     const report = new PrefixReport(output, request, sorter.count + receipts.count);
@@ -172,11 +189,12 @@ export async function restorePrefix(
     let isComplete = false;
     const add: PrefixReport['add'] = (outcome, key) => report.add(outcome, key);
     try {
-      await receipts.restore(options.resetRequestIds, { plan, signal, report: add });
+      if (liveIds !== undefined)
+        await restoreReceipts(database, receipts.sorted(), liveIds, resets, { plan, signal, report: add });
       await reconcile(database, sorter.sorted(), {
         ...request,
         prefix: to,
-        except: receiptsOf(to),
+        except: liveIds,
         includes,
         guard,
         signal,

@@ -20,7 +20,7 @@ export function copiedJson(line: string): string {
 
 /** A line of `dump` without escaped quotes. */
 const DUMPED =
-  /^\{"key(Hex)?":"[^"]*","value(Hex)?":"[^"]*"(,"expiresAt":"[^"]*Z")?(,"(dump|sourceCluster)":.*)?\}\s*$/;
+  /^\{"key(Hex)?":"[^"]*","value(Hex)?":"[^"]*"(,"expiresAt":"[^"]*Z")?(,"(dump|dumpOf|sourceCluster)":.*)?\}\s*$/;
 
 /** Whether valid JSON has another meaning as the output of `COPY`. A line that `dump` can have written has not. */
 export function mayBeCopied(json: string): boolean {
