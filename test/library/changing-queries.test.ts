@@ -1,13 +1,12 @@
 import { isDeepStrictEqual } from 'node:util';
-import type { AnyMachine } from '@flotilla/library/assemble';
+import { serialize } from 'node:v8';
+import type { AnyMachine, ServiceStatus } from '@flotilla/library/assemble';
 import { expect, test } from 'vitest';
-import { LibraryCluster } from './cluster.ts';
+import { LibraryCluster, type TestNode } from './cluster.ts';
 
 const OPEN = Object.freeze({ name: 'open' });
 
-/** A view cannot be identical to these. */
 const CLOSED = { name: 'closed', next: [OPEN] };
-const LABELS = new Map([[CLOSED, { text: 'Closed' }]]);
 
 class Line {
   names = ['zoe', 'ada'];
@@ -21,12 +20,7 @@ class Line {
 
 class Board {
   scores = [3, 1, 2];
-  readonly order = (a: number, b: number): number => b - a;
   readonly top = (): unknown => this.scores.sort().at(-1);
-  readonly bound = this.ranked.bind(this);
-  ranked(): number[] {
-    return this.scores.toSorted(this.order);
-  }
 }
 
 class Ledger {
@@ -35,9 +29,6 @@ class Ledger {
     return this.#rows[0] as { sum: number };
   }
   take(): unknown {
-    return this.#pop();
-  }
-  #pop(): unknown {
     return this.#rows.pop();
   }
 }
@@ -52,150 +43,85 @@ class Tally extends Map<string, number> {
 }
 
 function initial() {
-  const ada = { age: 36 };
-  const born = new Date(5);
-  const frozen = Object.freeze({ ada });
+  const queue = [2, 1];
   return {
     scores: [3, 1, 2],
-    ada,
-    people: [ada, { age: 7 }],
-    born,
-    frozen,
-    status: OPEN,
+    ada: { age: 36, name: 'Ada' },
+    born: new Date(5),
     phase: CLOSED,
-    users: new Map([['ada', ada]]),
-    members: new Set<object>([ada, born, frozen]),
+    members: new Set(['ada']),
     bytes: Buffer.from('ba'),
     line: new Line(),
+    board: new Board(),
     ledger: new Ledger(),
     tally: new Tally([['ada', 2]]),
+    queue: () => queue,
   };
 }
 type State = ReturnType<typeof initial>;
 
+function snapshot({ scores, ada, born, members, bytes, line, board, ledger, tally, queue }: State): unknown {
+  return [
+    scores,
+    ada,
+    born,
+    [...members],
+    bytes,
+    line.names,
+    board.scores,
+    ledger.first,
+    [...tally],
+    queue(),
+  ];
+}
+
 async function start(
   create: () => object = initial,
 ): Promise<(query: (state: State) => unknown) => Promise<unknown>> {
-  const machine = { initial: create, apply: () => {}, snapshot: () => 0, restore: create };
+  const machine = { initial: create, apply: () => {}, snapshot, restore: create };
   const cluster = await LibraryCluster.start({ machine: machine as AnyMachine });
   const [{ node }] = cluster.byRole();
+  await cluster.finish(node.propose(null));
   return (query) => cluster.finish(node.read(query as (state: unknown) => unknown));
 }
 
-test('a query cannot change the state', async () => {
+test('a write of a query is refused and undone', async () => {
   const read = await start();
   const writes: ((state: State) => unknown)[] = [
-    (state) => state.scores.sort(),
-    (state) => state.ada.age++,
-    (state) => Reflect.deleteProperty(state, 'ada'),
-    (state) => Object.freeze(state.ada),
-    (state) => state.frozen.ada.age++,
-    (state) => state.people.map((person) => person.age++),
-    (state) => state.people.filter(Boolean).map((person) => person.age++),
-    (state) => [...state.people].map((person) => person.age++),
-    (state) => state.users.clear(),
-    (state) => state.users.getOrInsert('zoe', { age: 1 }),
-    (state) => Object.assign(state.users.get('ada') ?? {}, { age: 1 }),
-    (state) => [...state.users].map(([, user]) => user.age++),
-    (state) => [...state.users.values()].map((user) => user.age++),
-    (state) => state.users.forEach((user) => void user.age++),
-    (state) => state.members.delete(state.ada),
-    (state) => state.line.next(),
-    (state) => state.tally.count('zoe'),
-    (state) => state.bytes.sort(),
-    (state) => state.born.setTime(9),
-    ({ members, ada }) => members.isSupersetOf(new Set([ada])) && ada.age++,
-    ({ members, born }) => members.has(born) && members.clear(),
-    (state) => {
-      try {
-        return state.scores.sort();
-      } catch {
-        return 'caught';
-      }
-    },
-  ];
-  for (const write of writes)
-    await expect(read(write), String(write)).rejects.toThrow('a query cannot change the state');
-  expect(await read((state) => ({ ...state, ledger: 0 }))).toEqual({ ...initial(), ledger: 0 });
-});
-
-test('a query reads the state like the object itself, and its answer is a copy', async () => {
-  const read = await start();
-  const queries: ((state: State) => unknown)[] = [
-    (state) => [state.scores.toSorted(), [...state.scores].sort(), Array.isArray(state.scores)],
-    (state) => JSON.stringify(state),
-    (state) => [state.people.filter((person) => person === state.ada), state.scores.reduce((a, b) => a + b)],
-    (state) =>
-      [state.scores.values(), state.members.values()].map((items) => {
-        const [first] = items;
-        return [first, items.toArray().length];
-      }),
-    (state) => [state.users.get('ada') === state.ada, state.frozen.ada === state.ada, state.status === OPEN],
-    (state) => [state.ada, state.born, state.frozen].map((member) => state.members.has(member)),
-    (state) => [state.users.size, new Map(state.users), state.members.isSubsetOf(state.members)],
-    ({ members, ada, born }) => [
-      members.isSupersetOf(new Set([ada, born])),
-      members.union(new Set([ada])).size,
-    ],
-    ({ members, ada }) => members.difference(new Map([[ada, 1]])).size,
-    (state) => [...state.users].map((entry) => entry.reverse()),
-    ({ phase }) => [phase === CLOSED, [CLOSED].includes(phase)],
-    ({ phase }) => (LABELS.get(phase) as { text: string }).text,
-    ({ phase }) => {
-      if (phase !== CLOSED) throw new Error('still open');
-      return phase.name;
-    },
-    ({ users }) => isDeepStrictEqual(users, new Map([['ada', { age: 36 }]])),
-    ({ members }) => isDeepStrictEqual(members, initial().members),
-    ({ users, scores }) => [structuredClone(users), structuredClone(scores).sort()],
-    ({ ledger }) => ledger.first,
-    (state) => [state.line instanceof Line, state.line.copy.sort(), state.tally.total],
-    (state) => [new TextDecoder().decode(state.bytes), state.born.getTime(), { ...state.ada }],
-  ];
-  for (const query of queries) expect(await read(query), String(query)).toEqual(query(initial()));
-  const answer = (await read(({ scores }) => ({ scores }))) as Pick<State, 'scores'>;
-  expect(structuredClone(answer.scores.sort())).toEqual([1, 2, 3]);
-  expect(await read(({ scores }) => scores)).toEqual([3, 1, 2]);
-});
-
-test('a write that the views cannot see is refused and undone', async () => {
-  const create = () => ({ board: new Board(), ledger: new Ledger() });
-  type Own = ReturnType<typeof create>;
-  let snapshots = 0;
-  const machine = {
-    initial: create,
-    apply: ({ board }: Own, score: number) => board.scores.push(score),
-    snapshot: ({ board, ledger }: Own) => {
-      snapshots++;
-      return { scores: board.scores, first: ledger.first };
-    },
-    restore: ({ scores }: Board) => ({ ...create(), board: Object.assign(new Board(), { scores }) }),
-  };
-  const cluster = await LibraryCluster.start({ machine: machine as AnyMachine });
-  const [{ node }] = cluster.byRole();
-  const read = (query: (state: Own) => unknown) => cluster.finish(node.read(query as () => unknown));
-  await cluster.finish(node.propose(0));
-  const writes: ((state: Own) => unknown)[] = [
+    ({ scores }) => scores.sort(),
+    ({ ada }) => ada.age++,
+    (state) => Reflect.deleteProperty(state, 'members'),
+    (state) => Object.assign(state, { ada: { name: 'Ada', age: 36 } }).ada,
+    ({ members }) => members.clear(),
+    ({ line }) => line.next(),
+    ({ tally }) => tally.count('zoe'),
+    ({ bytes }) => bytes.sort(),
+    ({ born }) => born.setTime(9),
     ({ board }) => board.top(),
     ({ ledger }) => ledger.take(),
-    ({ board }) => [structuredClone(board.scores), board.scores.sort()],
-    ({ board, ledger }) => {
-      board.scores.push(ledger.first.sum);
-      throw new Error('after the write');
-    },
+    ({ queue }) => queue().sort(),
+    ({ phase, scores }) => phase === CLOSED && scores.sort(),
+    ({ scores }) => [serialize(scores), scores.sort()],
+    ({ scores }) => JSON.parse(String(scores.sort())),
   ];
   for (const write of writes) {
     await expect(read(write), String(write)).rejects.toThrow('a query cannot change the state');
-    expect(await read(({ board, ledger }) => [board.scores, board.bound(), ledger.first])).toEqual([
-      [3, 1, 2, 0],
-      [3, 2, 1, 0],
-      { sum: 1 },
-    ]);
+    expect(await read(snapshot)).toEqual(snapshot(initial()));
   }
-  const before = snapshots;
-  expect(await read(({ board }) => board.ranked())).toEqual([3, 2, 1, 0]);
-  await expect(read(() => JSON.parse('absent'))).rejects.toThrow(SyntaxError);
-  expect(snapshots).toBe(before);
+});
+
+test('a query runs once, on the object itself, and its answer is a copy', async () => {
+  const read = await start();
+  const todo = [0, 1, 2];
+  const positions = [0, 1].values();
+  expect(await read(({ scores }) => todo.splice(0, 2).map((at) => scores[at]))).toEqual([3, 1]);
+  expect(await read(({ scores }) => Array.from(positions, (at) => scores[at]))).toEqual([3, 1]);
+  expect(todo).toEqual([2]);
+  expect(
+    await read(({ phase, members }) => phase === CLOSED && isDeepStrictEqual(members, new Set(['ada']))),
+  ).toBe(true);
+  ((await read(({ scores }) => scores)) as number[]).sort();
+  expect(await read(({ scores }) => scores)).toEqual([3, 1, 2]);
 });
 
 test('an asynchronous query never gets the object itself', async () => {
@@ -206,7 +132,7 @@ test('an asynchronous query never gets the object itself', async () => {
 });
 
 test('the instances in an answer or an error are copies, or are refused', async () => {
-  const read = await start(() => ({ ...initial(), board: new Board(), weak: new WeakMap() }));
+  const read = await start(() => ({ ...initial(), weak: new WeakMap() }));
   const thrown = read(({ line, tally }) => {
     throw Object.assign(new RangeError('full'), { line, tally });
   }).catch((error: unknown) => error);
@@ -221,57 +147,101 @@ test('the instances in an answer or an error are copies, or are refused', async 
     await expect(read((state) => [Reflect.get(state, name)])).rejects.toThrow('cannot be copied');
 });
 
-test('a query can use a URL and a new set, and keeps its own error', async () => {
-  const read = await start(() => ({ ...initial(), url: new URL('http://127.0.0.1/a') }));
-  const urlOf = (state: State): URL => Reflect.get(state, 'url');
-  await expect(read((state) => urlOf(state).searchParams.set('b', '1'))).rejects.toThrow('cannot change');
-  expect(((await read(urlOf)) as URL).href).toBe('http://127.0.0.1/a');
-  expect(await read(({ members, ada }) => members.union(new Set()).add(ada).add({}).size)).toBe(4);
-  await expect(
-    read(({ members }) => Object.assign([...members.union(new Set())][0] as object, { age: 1 })),
-  ).rejects.toThrow('cannot change the state');
-  const error = new Error('not a private member of the club');
+test('a query keeps an error that contains no object, and can return a URL', async () => {
+  const read = await start();
+  const error = new Error('not a member');
   await expect(
     read(() => {
       throw error;
     }),
   ).rejects.toBe(error);
+  expect(((await read(() => new URL('http://127.0.0.1/a'))) as URL).href).toBe('http://127.0.0.1/a');
 });
 
-test('a query reads buffers and patterns, and cannot change them or a weak collection', async () => {
-  const create = () => {
-    const { buffer } = Uint8Array.of(1, 2);
-    return {
-      buffer,
-      data: new DataView(buffer, 1),
-      pattern: Object.assign(/a/g, { lastIndex: 1 }),
-      weak: new WeakSet(),
-    };
-  };
-  const read = await start(create);
-  const use = (query: (state: ReturnType<typeof create>) => unknown) => read(query as () => unknown);
-  expect.soft(await use(({ buffer }) => [...new Uint8Array(buffer)])).toEqual([1, 2]);
-  await expect(use(({ data }) => data.setUint8(0, 9))).rejects.toThrow('cannot change the state');
-  await expect(use(({ buffer }) => new Uint8Array(buffer).fill(9))).rejects.toThrow(
-    'cannot change the state',
-  );
-  await expect(use(({ pattern }) => pattern.test('ba'))).rejects.toThrow('cannot change the state');
-  expect(await use(({ data, pattern }) => [data.getUint8(0), pattern.lastIndex])).toEqual([2, 1]);
-  await expect(use(({ weak }) => void weak.add(OPEN))).rejects.toThrow('cannot change the state');
-});
+type Bids = { padding: string; bids: number[] };
+const LARGE = 200_000;
+const bidsOf = ({ bids }: Bids): number[] => bids;
+const ranked = ({ bids }: Bids): number[] => bids.sort((left, right) => right - left);
 
-test('only the first query visits all properties of a large frozen object', async () => {
-  let visits = 0;
-  const users = Object.freeze({
-    ...Object.fromEntries(Array.from({ length: 100 }, (_, at) => [`user${at}`, { age: at }])),
-    get visits() {
-      return ++visits;
+/** Three nodes with the bids 1 to 3. A command is a bid, or a string that only fills the journal. */
+async function auction(bytes: number, more: object = {}) {
+  const counts = { snapshots: 0, applied: 0 };
+  const machine = {
+    applyVersion: 1,
+    initial: (): Bids => ({ padding: 'x'.repeat(bytes), bids: [] }),
+    apply({ bids }: Bids, bid: unknown) {
+      counts.applied++;
+      if (typeof bid === 'number') bids.push(bid);
     },
+    snapshot(state: Bids) {
+      counts.snapshots++;
+      return state;
+    },
+    ...more,
+  };
+  const cluster = await LibraryCluster.start({ machine: machine as AnyMachine });
+  const [leader] = cluster.byRole();
+  const propose = (command: unknown) => cluster.finish(leader.node.propose(command));
+  const read = (query: (state: Bids) => unknown, { node }: TestNode = leader) =>
+    cluster.finish(node.read(query as () => unknown));
+  for (const bid of [1, 2, 3]) await propose(bid);
+  return {
+    cluster,
+    leader,
+    counts,
+    propose,
+    read,
+    warnings: () => (leader.node.status() as ServiceStatus).warnings.join(),
+    useUpAllowance: () =>
+      cluster.finish(Promise.all(Array.from({ length: 100 }, () => leader.node.read(() => 0)))),
+    async expectEverywhere(bids: number[]) {
+      await cluster.run(1_000);
+      for (const each of cluster.nodes) expect(await read(bidsOf, each)).toEqual(bids);
+    },
+  };
+}
+
+test('a write of validate is undone and reported, its verdict stands, and the cluster restarts', async () => {
+  const { cluster, propose, warnings, expectEverywhere } = await auction(2_000, {
+    validate: (state: Bids, bid: number) => bid > (ranked(state)[0] ?? 0),
   });
-  const read = await start(() => ({ ...initial(), users }));
-  expect(await read((state) => state.users)).toMatchObject({ user7: { age: 7 } });
-  const before = visits;
-  expect(await read((state) => Reflect.get(state.users, 'user7').age)).toBe(7);
-  await expect(read((state) => Reflect.get(state.users, 'user7').age++)).rejects.toThrow('cannot change');
-  expect(visits).toBe(before);
+  await expect(propose(2)).rejects.toThrow('validate returned false');
+  await propose(4);
+  await expectEverywhere([1, 2, 3, 4]);
+  expect(warnings()).toContain('validate has changed the state');
+  await Promise.all([cluster.run(2_000), ...cluster.nodes.map(({ node }) => node.close())]);
+  for (const each of cluster.nodes) each.start();
+  await expectEverywhere([1, 2, 3, 4]);
+});
+
+test('the calls on a large state are sampled, except those of a function that has written', async () => {
+  const { cluster, counts, read, useUpAllowance } = await auction(LARGE);
+  await expect(read(ranked)).rejects.toThrow('cannot change the state');
+  await useUpAllowance();
+  const before = counts.snapshots;
+  await useUpAllowance();
+  expect(counts.snapshots - before).toBeLessThanOrEqual(2);
+  await expect(read(ranked)).rejects.toThrow('cannot change the state');
+  await cluster.run(10_000);
+  await expect(read(({ bids }) => bids.pop())).rejects.toThrow('cannot change the state');
+});
+
+test.each(['snapshot', 'close', 'crash'])('a write that no check has seen ends at a %s', async (occasion) => {
+  const { cluster, leader, propose, read, warnings, useUpAllowance, expectEverywhere } = await auction(LARGE);
+  await useUpAllowance();
+  expect(await read(ranked)).toEqual([3, 2, 1]);
+  if (occasion === 'snapshot') await propose('x'.repeat(2 * LARGE));
+  else if (occasion === 'close') await cluster.finish(leader.node.close());
+  else await cluster.run(4_000);
+  expect(warnings()).toContain('a query or validate has changed the state');
+  if (occasion !== 'snapshot') leader.crash().start();
+  await expectEverywhere([1, 2, 3]);
+});
+
+test('unchecked calls that write nothing cause one rebuild and no warning', async () => {
+  const { cluster, counts, warnings, useUpAllowance } = await auction(LARGE);
+  await useUpAllowance();
+  const before = counts.applied;
+  await cluster.run(10_000);
+  expect([counts.applied - before, warnings()]).toEqual([2, '']);
 });

@@ -102,7 +102,7 @@ export interface RaftNode<Command, Result, View> extends AsyncDisposable {
    * once, also if leaders change. The commands of one node apply in the order of the calls.
    */
   propose(command: Command, options?: CallOptions): Promise<Result>;
-  /** Runs a synchronous query on a state that includes every command that completed before the call. It may run twice, and must have no side effects. */
+  /** Runs a synchronous query on a state that includes every command that completed before the call. It must not change the state. */
   read<Answer>(query: (state: View) => Answer, options?: ReadOptions): Promise<Answer>;
   /**
    * Adds a running, empty node, and resolves once it has caught up and votes. A cluster has at most 7 members. This

@@ -152,5 +152,3 @@ export function assembleNode(ports: NodePorts, settings: NodeSettings): Assemble
     fail: (reason) => core.fail(reason),
   };
 }
-
-export { sourceOf } from './core/state/read-only-view.ts';

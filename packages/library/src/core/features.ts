@@ -26,6 +26,8 @@ export const features = {
   oneNaN: 4,
   /** A scan refuses every unknown property, and an undefined prefix or final bound. */
   strictScans: 4,
+  /** A write of `validate` to an object in memory is undone, and the object may be rebuilt before it is stored. */
+  undoneWrites: 4,
 } as const;
 
 /** Pass the format that the cluster uses as of the entry. */

@@ -65,8 +65,7 @@ export class Health {
     const { id, peerIds, mayFound } = this.#context;
     const warnings = [...this.#sources.warnings()];
     const replica = this.#context.replica();
-    const program = replica && machineOf(replica).program;
-    if (program?.warning !== undefined) warnings.push(program.warning);
+    if (replica !== undefined) warnings.push(...machineOf(replica).warnings);
     const members = newestPlaces(replica).map(({ storeId }) => storeId);
     const listed = members.filter((member) => member === id || peerIds.includes(member));
     if (mayFound && (peerIds[0] ?? id) === id && listed.length > 0 && 2 * listed.length <= members.length) {

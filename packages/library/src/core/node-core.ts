@@ -203,7 +203,10 @@ export class NodeCore {
   /** Undefined unless the state is an object in memory that can be encoded. */
   exportState(): ExportedState | undefined {
     const replica = this.#context.replica();
-    return replica && machineOf(replica).export();
+    if (replica === undefined) return undefined;
+    this.#guard(() => machineOf(replica).repair())();
+    if (this.#failure !== undefined) throw this.#failure;
+    return machineOf(replica).export();
   }
 
   metrics(): NodeMetrics {
@@ -268,7 +271,8 @@ export class NodeCore {
       store: stateStore,
       prefix,
       hasher,
-      program: programOf(machine, log),
+      program: programOf(machine, log, this.#context.now),
+      now: this.#context.now,
       members: () => this.#context.replica()?.members ?? [],
       takeCalls: (sessionId, sequence) => this.#session.takeCalls(sessionId, sequence),
       // Until the raise is durable, a restart needs the code of the former version.
@@ -392,8 +396,12 @@ export class NodeCore {
   }
 }
 
-export function programOf(machine: AnyMachine, log: HostPorts['log']): MachineOptions['program'] {
-  return 'initial' in machine ? new MemoryProgram(machine, log) : mapProgram(machine);
+export function programOf(
+  machine: AnyMachine,
+  log: HostPorts['log'],
+  now?: () => number,
+): MachineOptions['program'] {
+  return 'initial' in machine ? new MemoryProgram(machine, log, now) : mapProgram(machine);
 }
 
 function brokenError(id: string, reason: string): RaftError {

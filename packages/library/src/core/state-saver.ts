@@ -30,7 +30,7 @@ export class StateSaver {
     this.#interval = { endMs: nowMs + INTERVAL_MS, firstCommand: lastIndex };
     if (ended === undefined || lastIndex - ended.firstCommand > COMMANDS_MAX) return;
     if (replica.applied.index === this.#savedLogIndex || nowMs < this.#notBeforeMs) return;
-    const { snapshotBytes = 0 } = machine.program;
+    const { snapshotBytes } = machine;
     if (snapshotBytes > ADVISED_SNAPSHOT_BYTES) return;
     this.#savedLogIndex = replica.applied.index;
     this.#notBeforeMs = nowMs + snapshotBytes / HASHED_BYTES_PER_MS;

@@ -33,8 +33,7 @@ export async function restoreBackup(recovery: Recovery, path: string): Promise<R
     });
     const machine = offlineMachine(recovery, scratch, 0, () => []);
     machine.load();
-    const { record } = machine;
-    const warnings = machine.program.warning === undefined ? [] : [machine.program.warning];
+    const { record, warnings } = machine;
     const summary = { ...header, ...positionOf(record), bytes: totalBytes, warnings };
     if (markedId === undefined) return { ...summary, warnings: [...warnings, notEmpty] };
     if (isDryRun) return summary;

@@ -116,7 +116,7 @@ function replay(
   });
   if (lastIndex === 0) throw noState(recovery.dataDir);
 
-  const warnings = machine.program.warning === undefined ? [] : [machine.program.warning];
+  const { warnings } = machine;
   if (isDiverged)
     warnings.push(
       'the node stopped because its state differs from that of the majority: recovery keeps that state, and ' +

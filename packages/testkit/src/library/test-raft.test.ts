@@ -84,30 +84,17 @@ test('a restore that loses part of the state fails', async () => {
   await expect(cluster.run(program)).rejects.toThrow(/^(determinism|convergence): /);
 });
 
-test('a read that calls a closure over the state fails the check', async () => {
-  const counter = (count = 0) => ({ next: () => count++, current: () => count });
-  using cluster = testRaft({
-    initial: () => counter(),
-    apply: () => {},
-    snapshot: (state: ReturnType<typeof counter>) => state.current(),
-    restore: (count: number) => counter(count),
-  });
-  await cluster.run(() => cluster.node('n2').read((state) => state.next()));
-  await expect(cluster.check()).rejects.toThrow(/^convergence: .*n2.* have different states/);
+test('a read that changes the state fails the run', async () => {
+  using cluster = testRaft({ initial: () => [2, 1], apply: () => {} });
+  await expect(cluster.run(() => cluster.node().read((state) => state.sort()))).rejects.toThrow(
+    'a query cannot change the state',
+  );
 });
 
-test('a write of a read that follows a comparison with a constant fails the check', async () => {
-  const OPEN = { name: 'open' };
-  using cluster = testRaft({
-    initial: () => ({ status: OPEN, count: 0 }),
-    apply: () => {},
-    snapshot: ({ count }) => count,
-    restore: (count: number) => ({ status: OPEN, count }),
-  });
-  await cluster.run(() =>
-    cluster.node('n2').read((state) => state.status === OPEN && Reflect.set(state, 'count', 1)),
-  );
-  await expect(cluster.check()).rejects.toThrow(/^convergence: .*n2.* have different states/);
+test('nodes with different states fail the check', async () => {
+  let calls = 0;
+  using cluster = testRaft({ initial: () => [calls++], apply: () => {} });
+  await expect(cluster.check()).rejects.toThrow(/^convergence: .* have different states/);
 });
 
 test('the loss of a majority of the disks fails the check', async () => {

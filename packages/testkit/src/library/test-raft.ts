@@ -5,7 +5,6 @@ import {
   RaftError,
   type RaftNode,
   type ReadonlyState,
-  sourceOf,
   type VersionedMapMachine,
   type VersionedMemoryMachine,
 } from '@flotilla/library/assemble';
@@ -465,7 +464,7 @@ export class TestRaft<Command, Result, View> implements Disposable {
         id,
         index: node.status().appliedIndex,
         version: this.#versionOf(id),
-        text: stateText(this.#machineOf(id), sourceOf(view), this.#versionOf(id)),
+        text: stateText(this.#machineOf(id), view, this.#versionOf(id)),
       }));
     };
     const states = await this.run(() => Promise.all(this.#members().map(read))).catch((error) => {

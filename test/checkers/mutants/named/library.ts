@@ -1,6 +1,6 @@
 import { changeOf, type Mutant, mutantsOf } from './mutant.ts';
 
-const memoryQuery = changeOf('library/core/state/memory-query.ts');
+const guard = changeOf('library/core/state/write-guard.ts');
 const machine = changeOf('library/core/state/machine.ts');
 const transaction = changeOf('library/core/state/transaction.ts');
 const session = changeOf('library/core/proposals/session.ts');
@@ -22,19 +22,25 @@ export const library: readonly Mutant[] = mutantsOf('library', [
     'library-query-writes',
     'a query cannot change an object in memory',
     OWN,
-    memoryQuery('if (views.hasWritten) refuse();', ''),
+    guard('compareBytes(before, this.#snapshot) !== 0', 'false'),
   ],
   [
-    'library-answer-of-view',
-    'the answer of a query comes from the object itself',
+    'library-writer-sampled',
+    'a function that has changed the object is checked at every call',
     OWN,
-    memoryQuery('copyData(query(queried.state))', 'copyData(query(views.of(queried.state)))'),
+    guard('this.#writers.has(String(source))', 'false'),
   ],
   [
-    'library-interrupted-query-writes',
-    'a write is undone that follows the end of the run on views',
+    'library-missed-write-in-snapshot',
+    'the write of an unchecked call reaches no snapshot',
     OWN,
-    machine('if (isDiscarded) this.#loadProgram(false);', ''),
+    machine('    if (isValid && program.isSnapshotDue?.(encoded)) this.repair();\n', ''),
+  ],
+  [
+    'library-missed-write-in-hash',
+    'the write of an unchecked call does not make the replay check fail',
+    OWN,
+    machine("    this.repair(occasion !== 'running');\n", ''),
   ],
   [
     'library-instance-shared',
@@ -44,12 +50,6 @@ export const library: readonly Mutant[] = mutantsOf('library', [
       'if (isConstant(value)) return value;',
       'if (isConstant(value) || !(isPlainObject(value) || builtInOf(value))) return value;',
     ),
-  ],
-  [
-    'library-set-of-views',
-    "a set operation recognizes the state's objects in a set that the query has created",
-    OWN,
-    changeOf('library/core/state/read-only-view.ts')('SET_OPERATIONS.has(method)', 'false'),
   ],
   [
     'library-sent-call-not-applied',

@@ -14,11 +14,12 @@ export class BatchSize {
   #index: number | undefined;
 
   observe(replica: Replica): void {
-    const { history, program } = machineOf(replica);
+    const machine = machineOf(replica);
+    const { history } = machine;
     const applied = history.lastIndex - (this.#index ?? history.lastIndex);
     if (applied > 0) {
       const fitting = Math.ceil((TARGET_MS * applied) / (replica.applyMs - this.#applyMs));
-      this.commands = Math.min(fitting, COMMANDS_MAX[program.kind]);
+      this.commands = Math.min(fitting, COMMANDS_MAX[machine.record.kind]);
     }
     this.#index = history.lastIndex;
     this.#applyMs = replica.applyMs;

@@ -1,4 +1,4 @@
-/** What copies and read-only views must know about the classes and functions of the application. */
+/** What copies must know about the classes and functions of the application. */
 
 const NATIVE_SOURCE = /\{\s*\[native code\]\s*\}$/;
 const ARROW_SOURCE = /^(?:async\s*)?(?:\(|[\w$]+\s*=>)/;
@@ -15,7 +15,7 @@ export function isUrlClass(prototype: object): boolean {
 }
 
 /** Whether a prototype is that of a built-in class. */
-export function isNative(prototype: object): boolean {
+function isNative(prototype: object): boolean {
   return nativeByPrototype.getOrInsertComputed(
     prototype,
     () =>
@@ -42,7 +42,7 @@ export function hasPrivateMembers(value: object): boolean {
   });
 }
 
-/** Whether a function has a fixed `this`, which is then neither a view nor a copy. Others, such as comparators, are safe. */
+/** Whether a function has a fixed `this`, which is then not the copy. Others, such as comparators, are safe. */
 export function isBound(method: { readonly name: string }): boolean {
   return boundByFunction.getOrInsertComputed(method, () => {
     const text = Function.prototype.toString.call(method);

@@ -1,4 +1,4 @@
-import { compareBytes, UsageError } from '@flotilla/base';
+import { UsageError } from '@flotilla/base';
 import { isPlainObject } from '../value-codec.ts';
 import { builtInOf, hasPrivateMembers, isBound, isUrlClass } from './classes.ts';
 
@@ -10,8 +10,8 @@ const CLONED_PROTOTYPES: ReadonlySet<object> = new Set([
   DataView.prototype,
 ]);
 
-/** A constant cannot change, so it keeps its identity in views and copies. */
-export function isConstant(value: object): boolean {
+/** A constant cannot change, so it keeps its identity in copies. */
+function isConstant(value: object): boolean {
   return (
     Object.isFrozen(value) &&
     builtInOf(value) === undefined &&
@@ -20,7 +20,7 @@ export function isConstant(value: object): boolean {
   );
 }
 
-export function isTemporal(value: object): boolean {
+function isTemporal(value: object): boolean {
   return String(Reflect.get(value, Symbol.toStringTag)).startsWith('Temporal.');
 }
 
@@ -41,8 +41,19 @@ export function copyData<T>(root: T): T {
   return result as T;
 }
 
+/** Copies what a query has thrown, if it contains an object, which may belong to the state, and can be copied. */
+export function copyError(error: unknown): unknown {
+  try {
+    const isFlat =
+      Error.isError(error) && !Reflect.ownKeys(error).some((key) => isObject(Reflect.get(error, key)));
+    return isFlat ? error : copyData(error);
+  } catch {
+    return error;
+  }
+}
+
 /** Copies a date, a regular expression, a URL or binary data. Returns undefined for any other object. */
-export function copyLeaf(value: object, prototype: object): object | undefined {
+function copyLeaf(value: object, prototype: object): object | undefined {
   if (prototype === RegExp.prototype)
     return Object.assign(structuredClone(value), { lastIndex: (value as RegExp).lastIndex });
   if (CLONED_PROTOTYPES.has(prototype)) return structuredClone(value);
@@ -50,18 +61,6 @@ export function copyLeaf(value: object, prototype: object): object | undefined {
   // This method serves all typed arrays. That of `Buffer` does not copy.
   if (ArrayBuffer.isView(value) && 'length' in value) return Uint8Array.prototype.slice.call(value);
   return undefined;
-}
-
-/** Whether a result of `copyLeaf` still has the contents of its source. */
-export function isSameLeaf(copy: unknown, source: object): boolean {
-  const [now, before] = [contentsOf(copy as object), contentsOf(source)];
-  return typeof now === 'string' ? now === before : compareBytes(now, before as Uint8Array) === 0;
-}
-
-function contentsOf(leaf: object): string | Uint8Array {
-  if (ArrayBuffer.isView(leaf)) return new Uint8Array(leaf.buffer, leaf.byteOffset, leaf.byteLength);
-  if (leaf instanceof ArrayBuffer) return new Uint8Array(leaf);
-  return leaf instanceof RegExp ? String(leaf.lastIndex) : String(leaf.valueOf());
 }
 
 /** Leaves collections empty. Returns the value itself if it cannot change. */
@@ -119,6 +118,6 @@ function refuse(what: string): never {
   );
 }
 
-export function isObject(value: unknown): value is object {
+function isObject(value: unknown): value is object {
   return typeof value === 'object' && value !== null;
 }

@@ -18,14 +18,17 @@ import {
 } from '../formats.ts';
 import { decodeValue } from '../value-codec.ts';
 import { isAbove, supportedBy, upgradeAdvice } from '../versions.ts';
+import { copyError } from './copy.ts';
 import { DigestHistory } from './digest-history.ts';
-import { contextOf, type HashOccasion, type Program, synchronous } from './program.ts';
+import { contextOf, type HashOccasion, type Program, refuseAsynchronous, synchronous } from './program.ts';
 import { checkImplemented, restoreFailure } from './refusals.ts';
 import { decideRequest, initialRoster } from './roster.ts';
 import { Transaction } from './transaction.ts';
+import { AVOID_WRITES, WriteGuard } from './write-guard.ts';
 
 const RECORD = Uint8Array.of(0);
 const DATA = Uint8Array.of(1);
+const VALID: Settled = { isOk: true, value: undefined };
 
 /** The key lacks the machine's prefix. */
 export type StoredRow = readonly [key: Uint8Array, value: Uint8Array];
@@ -40,6 +43,8 @@ export interface MachineOptions {
   readonly prefix: Uint8Array;
   readonly hasher: Hasher;
   readonly program: Program;
+  /** The monotonic time, which limits the checks of queries and `validate`. */
+  readonly now?: () => number;
   /** The members as of the applied index. */
   readonly members: () => readonly ReplicaPlace[];
   /** Returns the calls that wait for an entry, if this node has proposed it. */
@@ -57,6 +62,7 @@ export class LibraryMachine implements GroupMachine {
   readonly #recordKey: Uint8Array;
   readonly #dataPrefix: Uint8Array;
   readonly #digestInput = new Writer();
+  readonly #guard: WriteGuard | undefined;
   /** Undefined until the first entry. */
   #record: MachineRecord | undefined;
   readonly history: DigestHistory;
@@ -67,6 +73,8 @@ export class LibraryMachine implements GroupMachine {
     this.#dataPrefix = concatBytes(options.prefix, DATA);
     this.#record = storedRecord(options.store, options.prefix);
     this.history = new DigestHistory(this.#record?.index ?? 0, this.#record?.digestLow ?? 0);
+    const { program, now = () => 0 } = options;
+    this.#guard = program.memory && new WriteGuard(program.memory, now, () => this.#loadProgram(false));
   }
 
   /** Every change of the members follows an entry, so they are the founders until then. */
@@ -83,8 +91,13 @@ export class LibraryMachine implements GroupMachine {
     return this.#record ?? this.#emptyRecord();
   }
 
-  get program(): Pick<Program, 'kind' | 'warning' | 'snapshotBytes'> {
-    return this.#options.program;
+  /** The size of the stored snapshot of an object in memory, and otherwise 0. */
+  get snapshotBytes(): number {
+    return this.#options.program.memory?.snapshotBytes ?? 0;
+  }
+
+  get warnings(): string[] {
+    return [this.#options.program.warning, this.#guard?.warning].filter((each) => each !== undefined);
   }
 
   sessionOf(raftId: number): Readonly<SessionRow> | undefined {
@@ -139,19 +152,29 @@ export class LibraryMachine implements GroupMachine {
   /** Runs a query on the applied state. Throws only for a fault of the storage, or if the state cannot be rebuilt. */
   query(query: (state: unknown) => unknown): Settled {
     const { program } = this.#options;
-    const run = (state: unknown): unknown => synchronous('a query', query(state));
-    let isDiscarded = false;
-    const discard = (): void => {
-      isDiscarded = true;
+    const run = (transaction: Transaction): unknown => {
+      // Such a function could write after the check.
+      if (Reflect.get(query, Symbol.toStringTag) === 'AsyncFunction') refuseAsynchronous('a query');
+      return program.detach(synchronous('a query', query(program.view(transaction))));
     };
-    const answer = this.#attempt(this.#begin(), (transaction) => program.query(transaction, run, discard));
-    if (isDiscarded) this.#loadProgram(false);
-    return answer;
+    const call = (): Settled => this.#attempt(this.#begin(), run);
+    if (this.#guard === undefined) return call();
+    const { result, hasWritten } = this.#guard.run('a query', query, this.versions, call);
+    if (!hasWritten) return result.isOk ? result : { isOk: false, cause: copyError(result.cause) };
+    const message = `a query cannot change the state, and snapshot must be deterministic: ${AVOID_WRITES}`;
+    return { isOk: false, cause: new UsageError(message) };
+  }
+
+  /** Removes what unchecked queries and `validate` may have written. Throws if the state cannot be rebuilt. */
+  repair(isClosing = false): void {
+    this.#guard?.repair(this.versions, isClosing);
   }
 
   /** Changes when later snapshots are due, so only a sole member may do it. */
   checkpoint(): void {
     if (!hasFeature(this.versions.format, 'checkpoints')) return;
+    this.repair(true);
+    this.#guard?.forget();
     const transaction = this.#begin();
     this.#options.program.checkpoint?.(transaction);
     transaction.commit(new Writer());
@@ -160,6 +183,7 @@ export class LibraryMachine implements GroupMachine {
   /** Lets the next `load` check its replay up to here. It affects no command and no digest, so any node may do it. */
   storeHash(occasion: HashOccasion = 'running'): void {
     if (!hasFeature(this.versions.format, 'replayChecks')) return;
+    this.repair(occasion !== 'running');
     const transaction = this.#begin();
     this.#options.program.storeHash?.(transaction, this.history.lastIndex, occasion);
     transaction.commit(new Writer());
@@ -175,6 +199,7 @@ export class LibraryMachine implements GroupMachine {
 
   #loadProgram(isChecked: boolean): void {
     const { program } = this.#options;
+    this.#guard?.forget();
     const loaded = this.#attempt(this.#begin(), (transaction) => program.load(transaction, isChecked));
     if (!loaded.isOk) throw restoreFailure(loaded.cause);
   }
@@ -202,6 +227,8 @@ export class LibraryMachine implements GroupMachine {
     const former = this.versions;
     if (!isAbove(versions, former)) return;
     this.#checkSupport(versions);
+    this.repair();
+    this.#guard?.forget();
     const transaction = this.#begin(versions);
     const raised = this.#attempt(transaction, () => this.#options.program.raise?.(transaction, former));
     if (!raised.isOk) throw restoreFailure(raised.cause);
@@ -239,10 +266,12 @@ export class LibraryMachine implements GroupMachine {
     const context = contextOf(program.machine, ++record.index, record.timeMs, applyVersion);
     const transaction = this.#begin();
     let command: unknown;
-    let isValid = false;
+    const verdict = this.#validate(transaction, encoded, context);
+    const isValid = verdict.isOk;
+    if (isValid && program.isSnapshotDue?.(encoded)) this.repair();
+    if (isValid) this.#guard?.forget();
     const attempt = this.#attempt(transaction, () => {
-      this.#validate(transaction, encoded, context);
-      isValid = true;
+      if (!verdict.isOk) throw verdict.cause;
       command = decodeValue(encoded);
       return program.apply(transaction, command, context, encoded);
     });
@@ -274,13 +303,18 @@ export class LibraryMachine implements GroupMachine {
     }
   }
 
-  #validate(transaction: Transaction, encoded: Uint8Array, context: ApplyContext): void {
+  /** The verdict stands even after a write, because only some nodes may notice that. */
+  #validate(transaction: Transaction, encoded: Uint8Array, context: ApplyContext): Settled {
     const { program } = this.#options;
     const { machine } = program;
-    if (machine.applyVersion === undefined || machine.validate === undefined) return;
-    // It gets its own copy of the command, because the journal is replayed without it.
-    const verdict = machine.validate(program.view(transaction), decodeValue(encoded), context);
-    if (synchronous('validate', verdict) === false) throw new UsageError('validate returned false');
+    if (machine.applyVersion === undefined || machine.validate === undefined) return VALID;
+    const call = (): Settled =>
+      settle(() => {
+        // It gets its own copy of the command, because the journal is replayed without it.
+        const verdict = machine.validate?.(program.view(transaction), decodeValue(encoded), context);
+        if (synchronous('validate', verdict) === false) throw new UsageError('validate returned false');
+      });
+    return this.#guard?.run('validate', machine.validate, this.versions, call).result ?? call();
   }
 
   #begin(versions: Versions = this.versions): Transaction {
@@ -289,14 +323,17 @@ export class LibraryMachine implements GroupMachine {
 
   /** Runs the application's code, and closes the transaction. */
   #attempt(transaction: Transaction, work: (transaction: Transaction) => unknown): Settled {
-    let attempt: Settled;
-    try {
-      attempt = { isOk: true, value: work(transaction) };
-    } catch (cause) {
-      attempt = { isOk: false, cause };
-    }
+    const attempt = settle(() => work(transaction));
     transaction.close();
     return attempt;
+  }
+}
+
+function settle(work: () => unknown): Settled {
+  try {
+    return { isOk: true, value: work() };
+  } catch (cause) {
+    return { isOk: false, cause };
   }
 }
 

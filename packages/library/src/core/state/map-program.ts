@@ -17,7 +17,6 @@ export function mapProgram(machine: MapMachine<unknown, unknown> & Versioning): 
     apply: (transaction, command, context) =>
       synchronous('apply', machine.apply(new MapState(transaction, true), command, context)),
     view: (transaction) => new MapState(transaction, false),
-    query: (transaction, query) => query(new MapState(transaction, false)),
     detach: (value) => value,
   };
 }

@@ -9,7 +9,6 @@ import type { Versions } from '../formats.ts';
 import { ADVISED_SNAPSHOT_BYTES, VALUE_BYTES_MAX } from '../limits.ts';
 import { decodeValue, encodeSnapshot, encodeValue } from '../value-codec.ts';
 import { copyData } from './copy.ts';
-import { queryMemory } from './memory-query.ts';
 import { contextOf, type HashOccasion, type Program, synchronous, type Versioning } from './program.ts';
 import { checkImplemented } from './refusals.ts';
 import {
@@ -21,6 +20,7 @@ import {
   storeHash,
 } from './replay-check.ts';
 import type { Transaction } from './transaction.ts';
+import type { GuardedState } from './write-guard.ts';
 
 const SNAPSHOT = 's';
 const JOURNAL = 'j';
@@ -57,15 +57,18 @@ function partsOf(snapshot: Uint8Array): [string, Uint8Array][] {
  * snapshot once the journal is as large as the last one, so the cost per command does not grow with the state. All
  * replicas do that at the same commands, so their digests cover the object.
  */
-export class MemoryProgram implements Program {
+export class MemoryProgram implements Program, GuardedState {
   readonly kind = 'memory';
   readonly machine: Machine;
   readonly detach: Program['detach'] = copyData;
+  readonly memory: GuardedState = this;
   readonly #log: LogSink;
+  readonly #now: () => number;
   #state: unknown;
   #snapshotBytes = 0;
   #journalLength = 0;
   #journalBytes = 0;
+  #journalMs = 0;
   /** Empty in format 1. The journal has changes only if the snapshot of a raise has failed. */
   #versionChanges: readonly VersionChange[] = [];
   /** The hash of the restored snapshot, if `restore` changes its data. */
@@ -73,9 +76,10 @@ export class MemoryProgram implements Program {
   #hasChangedData = false;
   #snapshotFailure = 'the event memory-snapshot-failed has the reason';
 
-  constructor(machine: Machine, log: LogSink) {
+  constructor(machine: Machine, log: LogSink, now: () => number = () => 0) {
     this.machine = machine;
     this.#log = log;
+    this.#now = now;
   }
 
   get warning(): string | undefined {
@@ -91,6 +95,14 @@ export class MemoryProgram implements Program {
 
   get snapshotBytes(): number {
     return this.#snapshotBytes;
+  }
+
+  get journalMs(): number {
+    return this.#journalMs;
+  }
+
+  get isRestorable(): boolean {
+    return this.#inexactHash === undefined;
   }
 
   load(transaction: Transaction, isChecked: boolean): void {
@@ -109,7 +121,7 @@ export class MemoryProgram implements Program {
     for (const { value } of transaction.scan({ prefix: JOURNAL })) {
       const { command, index, timeMs } = journalRecord.decode(value);
       const context = contextOf(this.machine, index, timeMs, this.#versionAt(this.#journalLength));
-      this.machine.apply(this.#state, decodeValue(command), context);
+      this.#applyTimed(decodeValue(command), context);
       this.#count(command);
       this.#checkReplay(transaction, expected);
     }
@@ -127,8 +139,8 @@ export class MemoryProgram implements Program {
 
   apply(transaction: Transaction, command: unknown, context: ApplyContext, encoded: Uint8Array): unknown {
     const { index, timeMs } = context;
-    const result = synchronous('apply', this.machine.apply(this.#state, command, context));
-    if (this.#isSnapshotDue(encoded)) {
+    const result = synchronous('apply', this.#applyTimed(command, context));
+    if (this.isSnapshotDue(encoded)) {
       try {
         this.#writeSnapshot(transaction, this.#state);
         return result;
@@ -201,9 +213,22 @@ export class MemoryProgram implements Program {
     return this.#state;
   }
 
-  query({ versions }: Transaction, query: (state: unknown) => unknown, discard: () => void): unknown {
-    const state = this.#state;
-    return queryMemory({ state, encode: () => this.#encode(state, versions), discard }, query);
+  encode(versions: Versions): Uint8Array {
+    return this.#encode(this.#state, versions);
+  }
+
+  /** Whether the command takes the journal to the size of the snapshot or, after failed attempts, to the next doubling. */
+  isSnapshotDue(command: Uint8Array): boolean {
+    let dueBytes = Math.max(this.#snapshotBytes, 1);
+    while (dueBytes <= this.#journalBytes) dueBytes *= 2;
+    return this.#journalBytes + command.length + COMMAND_OVERHEAD_BYTES >= dueBytes;
+  }
+
+  #applyTimed(command: unknown, context: ApplyContext): unknown {
+    const startMs = this.#now();
+    const result = this.machine.apply(this.#state, command, context);
+    this.#journalMs += this.#now() - startMs;
+    return result;
   }
 
   /** The stored snapshot and hash may cover a NaN with other bytes, which a restart would take for changed data. */
@@ -229,7 +254,7 @@ export class MemoryProgram implements Program {
       position: this.#journalLength,
       inexactHash: this.#inexactHash,
       hasOlderSnapshot: this.#hasOlderSnapshot(),
-      encode: (versions) => this.#encode(this.#state, versions),
+      encode: (versions) => this.encode(versions),
       restoredHash: (snapshot, versions) => this.#restoredHash(snapshot, versions),
     };
   }
@@ -261,13 +286,6 @@ export class MemoryProgram implements Program {
 
   #restoredHash(snapshot: Uint8Array, versions: Versions): number {
     return dataHash(this.#encode(this.#decode(snapshot, versions.applyVersion), versions));
-  }
-
-  /** Whether the command takes the journal to the size of the snapshot or, after failed attempts, to the next doubling. */
-  #isSnapshotDue(command: Uint8Array): boolean {
-    let dueBytes = Math.max(this.#snapshotBytes, 1);
-    while (dueBytes <= this.#journalBytes) dueBytes *= 2;
-    return this.#journalBytes + command.length + COMMAND_OVERHEAD_BYTES >= dueBytes;
   }
 
   /** Stores the state, and continues with it. If the application's code throws, nothing changes. */
@@ -345,6 +363,7 @@ export class MemoryProgram implements Program {
     this.#snapshotBytes = snapshotBytes;
     this.#journalLength = 0;
     this.#journalBytes = 0;
+    this.#journalMs = 0;
   }
 
   #count(command: Uint8Array): void {

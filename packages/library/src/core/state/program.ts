@@ -2,6 +2,7 @@ import { UsageError } from '@flotilla/base';
 import type { ApplyContext, VersionedContext } from '../../api.ts';
 import type { Versions } from '../formats.ts';
 import type { Transaction } from './transaction.ts';
+import type { GuardedState } from './write-guard.ts';
 
 /** The members of a versioned machine. Without `applyVersion`, a `validate` is the application's own helper. */
 export interface Versioning {
@@ -19,8 +20,10 @@ export interface Program {
   readonly machine: Versioning;
   /** A fault that stops no command, but needs attention. */
   readonly warning?: string | undefined;
-  /** The size of the stored snapshot of an object in memory. */
-  readonly snapshotBytes?: number;
+  /** Absent for a map, which refuses writes by itself. */
+  readonly memory?: GuardedState;
+  /** Whether the encoded command would store a snapshot. */
+  isSnapshotDue?(command: Uint8Array): boolean;
   /**
    * Rebuilds what is held in memory from the stored state: after opening, and after `apply` has thrown. If `isChecked`,
    * it throws unless the result agrees with the stored hash.
@@ -36,10 +39,8 @@ export interface Program {
   checkpoint?(transaction: Transaction): void;
   /** Returns all keys and values that a checkpoint would leave, in order. Undefined if a checkpoint is not possible. */
   export?(versions: Versions): [key: string, value: Uint8Array][] | undefined;
-  /** The state for `validate`. */
+  /** The state for a query or `validate`. */
   view(transaction: Transaction): unknown;
-  /** Runs a query, so that neither it nor the user of its answer can change the state. After `discard`, it needs a `load`. */
-  query(transaction: Transaction, query: (state: unknown) => unknown, discard: () => void): unknown;
   /** Returns a value of the application in a form that shares nothing with the state, or throws. */
   detach<T>(value: T): T;
 }
@@ -60,6 +61,10 @@ export function synchronous(what: string, result: unknown): unknown {
   if (typeof promise?.then !== 'function') return result;
   // The function usually fails when it continues. An unhandled rejection would end the process.
   promise.then(undefined, () => {});
+  return refuseAsynchronous(what);
+}
+
+export function refuseAsynchronous(what: string): never {
   throw new UsageError(
     `${what} returned a promise, but must be synchronous: do asynchronous work outside it`,
   );

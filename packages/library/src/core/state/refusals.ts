@@ -21,8 +21,8 @@ export function changedReplay(index: number, version: number): UsageError {
   return new IncompatibleCodeError(
     `this code would change the acknowledged state as of command ${index}. The data is unchanged: return to the ` +
       `former code, or keep the behaviour of version ${version} in apply, snapshot and restore, and make the change ` +
-      'in a higher applyVersion. If the former code was wrong, was not deterministic or changed the state in a query or in restore, ' +
-      `rebuild the node from a correct one, or accept the changed state with the option acceptReplayAt: ${index}`,
+      'in a higher applyVersion. If the former code was wrong, was not deterministic or changed the state in a query, ' +
+      `in validate or in restore, rebuild the node from a correct one, or accept the changed state with the option acceptReplayAt: ${index}`,
     { index },
   );
 }
