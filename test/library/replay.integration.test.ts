@@ -310,6 +310,20 @@ test('a raise adopts the migration in restore, and warns of the change', async (
   expect(leader.node.status().warnings).toEqual([expect.stringContaining('restore changed the data')]);
 });
 
+test('a raise warns if the new snapshot omits a field that is still empty', async () => {
+  const initial = () => ({ sum: 0, shop: { name: 'a', orders: [] } });
+  const first = { ...inMemory(2), initial };
+  const { leader, upgrade } = await afterTenCommands(first);
+  await upgrade({
+    ...first,
+    applyVersion: 2,
+    snapshot: (state: Fees, { version }: SnapshotContext) =>
+      version === 1 ? state : { ...state, shop: { name: 'a' } },
+    restore: ({ sum }: Fees) => ({ ...initial(), sum }),
+  });
+  expect(leader.node.status().warnings).toEqual([expect.stringContaining('changed the data')]);
+});
+
 test('a raise warns if the new snapshot omits a field of the old version', async () => {
   const first = { ...inMemory(2), snapshot: (state: Fees) => state, restore: (state: Fees) => state };
   const { cluster, leader, upgrade } = await afterTenCommands(first);

@@ -7,7 +7,7 @@ import { messageOf } from '../errors.ts';
 import { hasFeature } from '../features.ts';
 import type { Versions } from '../formats.ts';
 import { ADVISED_SNAPSHOT_BYTES, VALUE_BYTES_MAX } from '../limits.ts';
-import { decodeValue, encodeSnapshot, encodeValue } from '../value-codec.ts';
+import { decodeValue, encodeSnapshot, encodeValue, isPlainObject } from '../value-codec.ts';
 import { copyData } from './copy.ts';
 import { contextOf, type HashOccasion, type Program, synchronous, type Versioning } from './program.ts';
 import { checkImplemented } from './refusals.ts';
@@ -50,6 +50,17 @@ function partsOf(snapshot: Uint8Array): [string, Uint8Array][] {
   for (let at = 0; at < snapshot.length; at += VALUE_BYTES_MAX)
     parts.push([keyOf(SNAPSHOT, parts.length), snapshot.subarray(at, at + VALUE_BYTES_MAX)]);
   return parts;
+}
+
+/** Whether a later snapshot omits a field of an earlier one that the state still has. */
+function omitsField(...parts: [earlier: unknown, later: unknown, state: unknown]): boolean {
+  const [earlier, later, state] = parts.map((part) => (typeof part === 'object' ? part : null));
+  if (!earlier || !later || !state || !isPlainObject(earlier) || !isPlainObject(later)) return false;
+  return Object.entries(earlier).some(([key, value]) =>
+    Object.hasOwn(later, key)
+      ? omitsField(value, Reflect.get(later, key), Reflect.get(state, key))
+      : Object.hasOwn(state, key),
+  );
 }
 
 /**
@@ -175,7 +186,7 @@ export class MemoryProgram implements Program, GuardedState {
       const snapshot = this.#encode(this.#state, former);
       this.#writeSnapshot(transaction, this.#decode(snapshot, former.applyVersion));
       // The cause may be a migration, but also a `snapshot` or `restore` that loses data.
-      if (hasFeature(format, 'dataHashes') && !this.#stillEncodesAs(snapshot, former))
+      if (hasFeature(format, 'dataHashes') && !this.#keepsData(snapshot, former, transaction.versions))
         this.#hasChangedData = true;
     } catch (error) {
       // The raise stands, because the new version may be the one that repairs the state.
@@ -267,9 +278,12 @@ export class MemoryProgram implements Program, GuardedState {
     this.#inexactHash = hash === dataHash(snapshot) ? undefined : hash;
   }
 
-  #stillEncodesAs(snapshot: Uint8Array, former: Versions): boolean {
+  #keepsData(snapshot: Uint8Array, former: Versions, { applyVersion }: Versions): boolean {
     try {
-      return dataHash(this.#encode(this.#state, former)) === dataHash(snapshot);
+      if (dataHash(this.encode(former)) !== dataHash(snapshot)) return false;
+      // `restore` may add an empty field again, but each later snapshot would drop its contents.
+      const later = this.#convert('snapshot', this.#state, applyVersion);
+      return !omitsField(decodeValue(snapshot), later, this.#state);
     } catch {
       // The former version needs a field that the state no longer has.
       return false;
