@@ -4,7 +4,6 @@ import {
   type BatchHead,
   CheckKind,
   type Command,
-  commutingIncrements,
   Op,
   type Part,
   partsOf,
@@ -80,13 +79,15 @@ export class ReservationGate {
     for (const { part, table } of contended) {
       const writes = writeSpans(part);
       if (table.reservations.delaysWrites(String(command.priority), writes, command.priority, now())) {
+        // The holder of the reservation must not wait for this attempt in turn.
+        for (const each of contended) each.table.reservations.endWait(command.attempt);
         onReserved();
         return false;
       }
-      if (command.op === Op.prepare && table.delaysPrepare(checkSpans(part), writes, command.priority, now()))
-        return false;
-      const counters = command.op === Op.prepare ? [...commutingIncrements(part).keys()] : [];
-      if (table.reservations.delaysIncrements(counters, command.priority, now())) return false;
+      if (command.op !== Op.prepare) continue;
+      const checks = checkSpans(part);
+      if (table.delaysPrepare(checks, writes, command.priority, now())) return false;
+      if (table.reservations.delaysLocks(command, checks, writes, now())) return false;
     }
     for (const { table } of contended) table.reservations.release(command.priority);
     return true;

@@ -9,8 +9,6 @@ import {
 } from '@flotilla/wire';
 import type { RecordTable } from '../records/record-table.ts';
 import type { Shard } from '../shards/shard.ts';
-import type { Intent } from './shard-transactions.ts';
-import { checkSpans, SpanSet, writeSpans } from './spans.ts';
 import { evaluateUpdates } from './updates.ts';
 
 /**
@@ -67,14 +65,6 @@ export function joinableCounters(records: RecordTable, shard: Shard, part: Part,
     if (isIndependent(value, pending, change)) names.add(name);
   }
   return names;
-}
-
-/** Returns the counters of `holders` that the part checks or writes. */
-export function awaitedCounters(part: Part, holders: readonly Intent[]): Set<string> {
-  const names = new Set(holders.flatMap(({ counters }) => [...(counters?.keys() ?? [])]));
-  if (names.size === 0) return names;
-  const used = new SpanSet([...checkSpans(part), ...writeSpans(part)]);
-  return new Set([...names].filter((from) => used.overlaps({ from, to: `${from}\0` })));
 }
 
 /** Returns the part to store in an intent: `evaluated`, but with the increments that others may join instead of their results. */

@@ -1,5 +1,12 @@
+import type { Part } from '@flotilla/wire';
 import { expect, test } from 'vitest';
 import { Reservations } from './reservations.ts';
+
+const part: Part = { shard: 0, checks: [], writes: [{ key: Uint8Array.of(110), value: undefined, ttl: 0 }] };
+const claimant = (priority: number) => ({
+  priority,
+  attempt: { session: new Uint8Array(16), floor: 0, seq: priority },
+});
 
 test.each([
   [200, 1_000],
@@ -10,17 +17,34 @@ test.each([
   const span = { from: 'n', to: 'n\0' };
   for (const nowMs of [0, intervalMs]) {
     reservations.noteAttempt(span, false, true, nowMs);
-    reservations.noteCounterWait(1, new Set(['n']), nowMs);
+    reservations.noteWait(claimant(1), part, nowMs);
   }
   const protectionAt = (nowMs: number): boolean[] => [
     reservations.starvedBy([], [span], nowMs).length > 0,
-    reservations.delaysIncrements(['n'], 2, nowMs),
+    reservations.delaysLocks(claimant(2), [], [span], nowMs),
   ];
   expect(protectionAt(intervalMs + protectedMs - 1)).toEqual([true, true]);
   expect(protectionAt(intervalMs + protectedMs)).toEqual([false, false]);
 });
 
 const keys = [{ from: 'n', to: 'n\0' }];
+
+test('a starved attempt holds off only the conflicting locks of younger transactions, until it ends', () => {
+  const reservations = new Reservations();
+  const delays = (priority: number, checks = keys): boolean =>
+    reservations.delaysLocks(claimant(priority), checks, [], 100);
+  for (const nowMs of [0, 99]) reservations.noteWait(claimant(2), part, nowMs);
+  expect(delays(3)).toBe(false);
+  reservations.noteWait(claimant(2), part, 100);
+  expect([delays(1), delays(2), delays(3), delays(3, [{ from: 'o', to: 'p' }])]).toEqual([
+    false,
+    false,
+    true,
+    false,
+  ]);
+  reservations.endWait(claimant(2).attempt);
+  expect(delays(3)).toBe(false);
+});
 
 test.each([Number.POSITIVE_INFINITY, 9])(
   'a write of priority %d waits only for the reservations that began before its first refusal',

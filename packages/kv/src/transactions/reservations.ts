@@ -1,6 +1,7 @@
-import { BusyMap } from '@flotilla/base';
+import { BusyMap, binaryText } from '@flotilla/base';
+import type { Attempt, Commit, Part, Prepare } from '@flotilla/wire';
 import { lockMemory } from './lock-memory.ts';
-import { type Span, SpanSet } from './spans.ts';
+import { checkSpans, type Span, SpanSet, writeSpans } from './spans.ts';
 
 /** How long a reservation lasts, and the least time for which a waiter's attempt protects it, in ms of log time. */
 const LIFE_MS = 1_000;
@@ -40,8 +41,21 @@ interface Waiter extends Wait {
   readonly isWrite: boolean;
 }
 
-interface CounterWaiter extends Wait {
-  readonly names: ReadonlySet<string>;
+interface WaitingAttempt extends Wait {
+  readonly priority: number;
+  readonly checks: SpanSet;
+  readonly writes: SpanSet;
+  readonly memoryBytes: number;
+}
+
+type Claimant = Pick<Prepare | Commit, 'attempt' | 'priority'>;
+
+function nameOf({ session, seq }: Attempt): string {
+  return `${seq}/${binaryText(session)}`;
+}
+
+function memoryOf(spans: readonly Span[]): number {
+  return spans.reduce((sum, { from, to }) => sum + lockMemory.spanBytes + from.length + to.length, 0);
 }
 
 /** The protection must last until the next attempt, even if the client is distant or slow. */
@@ -61,12 +75,12 @@ export class Reservations {
   readonly #delayed = new BusyMap<string, DelayedWrite>();
   /** Plain operations that met a lock, by kind and first key. */
   readonly #waiters = new BusyMap<string, Waiter>();
-  /** Transactions that wait for pending increments, by priority. Overlapping increments would never leave them a gap. */
-  readonly #counterWaiters = new BusyMap<number, CounterWaiter>();
+  /** Attempts that met the locks of younger transactions, by name. Overlapping locks would never leave them a gap. */
+  readonly #attempts = new BusyMap<string, WaitingAttempt>();
   #lastTurn = 0;
 
   get isEmpty(): boolean {
-    return this.#reads.size + this.#waiters.size + this.#counterWaiters.size === 0;
+    return this.#reads.size + this.#waiters.size + this.#attempts.size === 0;
   }
 
   get hasWaiters(): boolean {
@@ -83,7 +97,7 @@ export class Reservations {
     this.#expire(nowMs);
     let bytes = 0;
     for (const { memoryBytes } of this.#reads.values()) bytes += memoryBytes;
-    for (const { names } of this.#counterWaiters.values()) bytes += lockMemory.spanBytes * names.size;
+    for (const { memoryBytes } of this.#attempts.values()) bytes += memoryBytes;
     return bytes;
   }
 
@@ -94,10 +108,7 @@ export class Reservations {
       this.release(priority);
     } else if (this.#reads.size < COUNT_MAX || this.#reads.has(priority)) {
       const turn = this.#reads.get(priority)?.turn ?? ++this.#lastTurn;
-      const memoryBytes = spans.reduce(
-        (sum, { from, to }) => sum + lockMemory.spanBytes + from.length + to.length,
-        0,
-      );
+      const memoryBytes = memoryOf(spans);
       this.#reads.set(priority, { keys: new SpanSet(spans), memoryBytes, untilMs: nowMs + LIFE_MS, turn });
     }
   }
@@ -121,22 +132,40 @@ export class Reservations {
     this.#waiters.set(name, { span, keys: new SpanSet([span]), isWrite, ...wait });
   }
 
-  /** Records the counters for which a transaction has to wait. Without any, its wait has ended. */
-  noteCounterWait(priority: number, names: ReadonlySet<string>, nowMs: number): void {
-    const waiters = this.#counterWaiters;
+  /** Records that a command with this part has met the lock of a younger transaction, in any of its shards. */
+  noteWait({ attempt, priority }: Claimant, part: Part, nowMs: number): void {
     this.#expire(nowMs);
-    const wait = continued(waiters.get(priority), nowMs);
-    waiters.delete(priority);
-    if (names.size > 0 && waiters.size < COUNT_MAX) waiters.set(priority, { names, ...wait });
+    const name = nameOf(attempt);
+    const earlier = this.#attempts.get(name);
+    if (earlier === undefined && this.#attempts.size >= COUNT_MAX) return;
+    const [checks, writes] = [checkSpans(part), writeSpans(part)];
+    this.#attempts.set(name, {
+      priority,
+      checks: new SpanSet(checks),
+      writes: new SpanSet(writes),
+      memoryBytes: memoryOf(checks) + memoryOf(writes),
+      ...continued(earlier, nowMs),
+    });
   }
 
-  /** Whether an older transaction is starved of one of these counters. Waiters do not delay each other. */
-  delaysIncrements(counters: readonly string[], priority: number, nowMs: number): boolean {
-    this.#expire(nowMs);
-    if (this.#counterWaiters.has(priority)) return false;
-    for (const [waiter, { names, sinceMs, lastMs, untilMs }] of this.#counterWaiters) {
-      const isStarved = nowMs < untilMs && lastMs - sinceMs >= STARVED_MS;
-      if (waiter < priority && isStarved && counters.some((name) => names.has(name))) return true;
+  /** A wait must not outlast its attempt, because the transaction may then queue behind those that it delays. */
+  endWait(attempt: Attempt): void {
+    if (this.#attempts.size > 0) this.#attempts.delete(nameOf(attempt));
+  }
+
+  /** Whether the locks of a prepare would block an older, starved transaction. Waiters do not delay each other. */
+  delaysLocks(
+    { attempt, priority }: Claimant,
+    checks: readonly Span[],
+    writes: readonly Span[],
+    nowMs: number,
+  ): boolean {
+    if (this.#attempts.size === 0 || this.#attempts.has(nameOf(attempt))) return false;
+    for (const waiter of this.#attempts.values()) {
+      const isStarved = nowMs < waiter.untilMs && waiter.lastMs - waiter.sinceMs >= STARVED_MS;
+      if (waiter.priority >= priority || !isStarved) continue;
+      if (checks.some((span) => waiter.writes.overlaps(span))) return true;
+      if (writes.some((span) => waiter.writes.overlaps(span) || waiter.checks.overlaps(span))) return true;
     }
     return false;
   }
@@ -179,7 +208,7 @@ export class Reservations {
     }
     for (const [name, { lastMs }] of this.#waiters)
       if (lastMs + MEMORY_MS <= nowMs) this.#waiters.delete(name);
-    for (const [priority, { lastMs }] of this.#counterWaiters)
-      if (lastMs + MEMORY_MS <= nowMs) this.#counterWaiters.delete(priority);
+    for (const [name, { lastMs }] of this.#attempts)
+      if (lastMs + MEMORY_MS <= nowMs) this.#attempts.delete(name);
   }
 }

@@ -103,6 +103,16 @@ const validation: readonly Row[] = [
 
 const locks: readonly Row[] = [
   [
+    'transaction-starved-by-shared-locks',
+    'a starved transaction holds off the shared locks of younger ones',
+    ['while others steadily read it'],
+    { test: 'test/store/transactions/shared-locks.test.ts' },
+    changeOf('kv/transactions/reservations.ts')(
+      'if (checks.some((span) => waiter.writes.overlaps(span))) return true;',
+      '',
+    ),
+  ],
+  [
     'transaction-shared-increment-stores-its-result',
     'an intent that shares a counter stores its increment, because the result depends on the other intents',
     ['bank'],
