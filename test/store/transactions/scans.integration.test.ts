@@ -1,6 +1,6 @@
 import { ConflictError, type Db, type Tx } from '@flotilla/client';
 import { DataGroup } from '@flotilla/kv';
-import { partsOf } from '@flotilla/wire';
+import { Op, partsOf } from '@flotilla/wire';
 import { afterEach, describe, expect, test, vi } from 'vitest';
 import { ClientCore } from '../../../packages/client/src/core/client-core.ts';
 import { Step } from '../../../packages/client/src/core/transactions/step.ts';
@@ -44,6 +44,29 @@ test.each([64, 256])('a transaction that only scans costs two reads per group wi
     const last = (tx: Tx) => Array.fromAsync(tx.scan({ prefix: 'a/', reverse: true, limit: 2 }));
     expect(await workOf(db, cluster, last)).toEqual(READING);
   }, shardCount),
+);
+
+test('present keys beside a scan are validated by reads, unless a check names them', () =>
+  withRecords(async (db, cluster) => {
+    const { version } = await db.put('b', 'old');
+    const read = (key: string) => (tx: Tx) => Promise.all([tx.get(key), count(tx)]);
+    expect(await workOf(db, cluster, read('b'))).toEqual({ reads: 6, commands: [] });
+    expect((await workOf(db, cluster, read('absent'))).commands).toContain(Op.commit);
+    const checking = (tx: Tx) => {
+      tx.check({ key: 'b', version });
+      return count(tx);
+    };
+    expect((await workOf(db, cluster, checking)).commands).toContain(Op.commit);
+  }));
+
+test.each(['b', 'a/new'])('a transaction that has read a key and a range conflicts with a put of %s', (key) =>
+  withRecords(async (db) => {
+    await db.put('b', 'old');
+    const tx = db.begin();
+    await Promise.all([tx.get('b'), count(tx)]);
+    await db.put(key, 'new');
+    await expect(tx.commit()).rejects.toBeInstanceOf(ConflictError);
+  }),
 );
 
 test('a user needs only the rights to the range and the keys', () =>

@@ -37,13 +37,14 @@ async function takeSeats(cluster: TestCluster, db: Db): Promise<void> {
 test('transactions that insert into the range that they scan all finish', () =>
   withSlowDisks({ shards: 6 }, takeSeats));
 
-test('they also finish if the range is split among groups', () =>
+test('they also finish if the range is split among groups', { tags: ['release'] }, () =>
   withSlowDisks({ layout: 'range', groups: 1 }, async (cluster, db) => {
     for (const key of ['seat/15', 'seat/4']) await db.admin.splitAt(key);
     await db.admin.scale({ groups: 3 });
     expect(new Set(['seat/0', 'seat/2', 'seat/5'].map((key) => cluster.groupOf(key))).size).toBe(3);
     await takeSeats(cluster, db);
-  }));
+  }),
+);
 
 test.each(['home', 'participant'])('a key in the %s is written while others steadily read it', (role) =>
   withSlowDisks({ shards: 3 }, async (cluster, db) => {

@@ -50,7 +50,7 @@ export async function validate(
 ): Promise<Conflict | undefined> {
   const { core } = scope;
   const present = checksToReread(request.checks);
-  if (present === undefined) return commit(scope, request, options);
+  if (present === undefined) return commit(scope, { ...request, hasOnlyReads: true }, options);
   if (present.length === 0) return undefined;
   const keys = present.map(({ key }) => key);
   const choice = { level: ReadLevel.linearizable, maxAgeMs: 0 };

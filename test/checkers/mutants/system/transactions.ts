@@ -86,6 +86,13 @@ const validation: readonly Row[] = [
     changeOf('kv/group/group-reader.ts')('!isLocked(selection, read, attempt)', 'true'),
   ],
   [
+    'transaction-keys-beside-scan-not-validated',
+    'a transaction whose ranges reads have confirmed also reads its keys again',
+    ['has read a key and a range'],
+    { test: 'test/store/transactions/scans.integration.test.ts' },
+    commit('this.#validateKeys();', 'this.#finish();'),
+  ],
+  [
     'transaction-without-writes-not-validated',
     'a read-only transaction validates its reads',
     ['bank'],

@@ -10,6 +10,8 @@ import {
   Op,
   type Part,
   partsOf,
+  ReadKind,
+  ReadLevel,
   readIncrementResults,
   Status,
   type TransactionCheck,
@@ -21,7 +23,7 @@ import {
 } from '@flotilla/wire';
 import type { ClientCore } from '../client-core.ts';
 import { type ClientFailure, type FailureCode, failure, retryReasons } from '../failure.ts';
-import { unexpectedStatus } from '../operations/get-many.ts';
+import { GetMany, unexpectedStatus, versionIn } from '../operations/get-many.ts';
 import { outcomeOf } from '../operations/operation.ts';
 import { tuning } from '../options.ts';
 import { coldDelayMs, conflictDelayMs } from '../retry/backoff.ts';
@@ -33,6 +35,7 @@ import {
   exclusivePart,
   followSplits,
   homeOf,
+  isOfPresentKey,
   type PlacedCheck,
   partsByShard,
   type TransactionRequest,
@@ -74,7 +77,7 @@ interface OpenAttempt {
  * other groups. An attempt that fails without a conflict is followed by a new one. On success, none of `failure`,
  * `conflict` and `failedUpdate` is set.
  *
- * A transaction that has only scanned first tries to validate its ranges by reads.
+ * A transaction that has scanned and has no writes first tries to validate by reads.
  */
 export class TransactionCommit {
   failure: ClientFailure | undefined;
@@ -92,6 +95,7 @@ export class TransactionCommit {
   /** A refusal from before the commit does not fail it, because the client may have newer credentials. */
   readonly #earlierLockout: ClientFailure | undefined;
   readonly #updatedKeys: readonly string[];
+  #reread: GetMany | undefined;
   #isFirstAttempt = true;
   #parts: readonly Part[] = [];
   #attempt: OpenAttempt | undefined;
@@ -291,8 +295,33 @@ export class TransactionCommit {
       this.#endAttempt();
       this.start();
     } else if (this.#validations.size === 0) {
-      this.#finish();
+      this.#validateKeys();
     }
+  }
+
+  /** Versions never repeat, so a key that is still unchanged also had its value when the ranges were validated. */
+  #validateKeys(): void {
+    const checks = this.#request.checks.filter(isOfPresentKey);
+    if (checks.length === 0) {
+      this.#finish();
+      return;
+    }
+    const done = ({ failure: reason, results }: GetMany): void => {
+      this.#reread = undefined;
+      if (this.#isDone) return;
+      if (reason !== undefined) {
+        this.#fail(reason);
+        return;
+      }
+      this.conflict = checks
+        .map((check, at) => ({ check, version: versionIn(results[at]) }))
+        .find(({ check, version }) => version !== check.version);
+      this.#finish();
+    };
+    const keys = checks.map(({ key }) => key);
+    const choice = { level: ReadLevel.linearizable, maxAgeMs: 0 };
+    this.#reread = new GetMany(this.#core, keys, choice, this.#deadline.atMs, done, ReadKind.peek);
+    this.#reread.start();
   }
 
   #startWhenGranted(tickets: Tickets): void {
@@ -464,6 +493,7 @@ export class TransactionCommit {
     this.#isDone = true;
     this.#core.homeKeys.commitEnded(this.#updatedKeys);
     if (this.#timer !== undefined) this.#core.ports.timers.clear(this.#timer);
+    this.#reread?.giveUp('aborted', 'the transaction has ended');
     for (const probe of [...this.#probes]) this.#core.giveUp(probe, 'aborted', 'the transaction has ended');
     this.#endAttempt();
     this.#done(this);

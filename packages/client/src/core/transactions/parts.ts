@@ -35,6 +35,8 @@ export interface TransactionRequest {
   readonly priority: number;
   /** Lets the transaction queue for keys that others lock. */
   readonly tickets?: Tickets;
+  /** Every check states what the transaction has read, so it held before the commit began. */
+  readonly hasOnlyReads?: boolean;
 }
 
 /** What one run of a transaction read and wrote. */
@@ -57,18 +59,20 @@ export function newPriority(core: ClientCore): number {
   return core.lastPriority;
 }
 
+export type VersionCheck = PlacedCheck & { readonly version: number };
+
+export function isOfPresentKey(check: PlacedCheck): check is VersionCheck {
+  return check.kind === CheckKind.version && check.version > 0;
+}
+
 /**
  * Returns the reads that a transaction without writes must repeat to validate them, or undefined if it has to commit.
  * Versions never repeat, so present keys that are unchanged at a second read all held between the two. An absent key or
  * a range may have changed and changed back, and needs locks or a stamp.
  */
-export function checksToReread(
-  checks: readonly PlacedCheck[],
-): (PlacedCheck & { readonly version: number })[] | undefined {
+export function checksToReread(checks: readonly PlacedCheck[]): VersionCheck[] | undefined {
   if (checks.length === 1 && checks[0]?.kind === CheckKind.version) return [];
-  const present = checks.flatMap((check) =>
-    check.kind === CheckKind.version && check.version > 0 ? [check] : [],
-  );
+  const present = checks.filter(isOfPresentKey);
   return present.length < checks.length ? undefined : present;
 }
 

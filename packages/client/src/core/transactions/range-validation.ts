@@ -2,7 +2,7 @@ import { EMPTY_BYTES, keyAfter } from '@flotilla/base';
 import { CheckKind, ReadKind, Status } from '@flotilla/wire';
 import { ReadOperation } from '../operations/operation.ts';
 import type { MergedOrigin } from '../operations/scanned-pages.ts';
-import type { TransactionRequest } from './parts.ts';
+import { isOfPresentKey, type TransactionRequest } from './parts.ts';
 
 /** The part of a merged page that a transaction has consumed. An empty `to` is unbounded. */
 export interface MergedRange {
@@ -12,13 +12,14 @@ export interface MergedRange {
 }
 
 /**
- * Returns the ranges of a transaction that has only merged pages, which reads can validate. Any other transaction checks its
- * ranges in their shards, so that they hold at its commit point (docs/internals/transactions.md).
+ * Returns the ranges of a transaction that has only read merged pages and present keys, which reads can validate. Any other
+ * transaction checks its ranges in their shards, so that they hold at its commit point (docs/internals/transactions.md).
  */
-export function rangesToValidate({ checks, writes }: TransactionRequest): MergedRange[] {
+export function rangesToValidate({ checks, writes, hasOnlyReads }: TransactionRequest): MergedRange[] {
   if (writes.length > 0) return [];
   const ranges: MergedRange[] = [];
   for (const check of checks) {
+    if (hasOnlyReads === true && isOfPresentKey(check)) continue;
     if (check.merged === undefined || check.kind !== CheckKind.range) return [];
     const { merged, key: from, to } = check;
     // The checks of one merged page are adjacent, and share their bounds.

@@ -149,7 +149,7 @@ export class SimTransaction {
     const caller = this.#caller;
     const { core } = caller;
     const { priority, tickets } = this.#contender;
-    const request = { ...this.footprint, priority, tickets };
+    const request = { ...this.footprint, priority, tickets, hasOnlyReads: this.#conditions.length === 0 };
     this.outcome = 'unknown';
     caller.onCommit();
     const { failure, conflict, failedUpdate } = yield* resultOf<TransactionCommit>((done) =>
