@@ -37,7 +37,7 @@ async function takeSeats(cluster: TestCluster, db: Db): Promise<void> {
 test('transactions that insert into the range that they scan all finish', () =>
   withSlowDisks({ shards: 6 }, takeSeats));
 
-test('they also finish if the range is split among groups', { tags: ['release'] }, () =>
+test('they also finish if the range is split among groups', { tags: 'release' }, () =>
   withSlowDisks({ layout: 'range', groups: 1 }, async (cluster, db) => {
     for (const key of ['seat/15', 'seat/4']) await db.admin.splitAt(key);
     await db.admin.scale({ groups: 3 });
@@ -63,13 +63,18 @@ test.each(['home', 'participant'])('a key in the %s is written while others stea
         });
     });
     await cluster.advance(300);
-    const startMs = cluster.now();
-    await db.transaction(async (tx) => {
-      tx.put(definition, 'new');
-      if (role === 'participant') tx.increment(other);
-    });
-    expect(cluster.now() - startMs).toBeLessThan(1_000);
-    isDone = true;
-    await Promise.all(readers);
+    try {
+      await db.transaction(
+        async (tx) => {
+          tx.put(definition, 'new');
+          if (role === 'participant') tx.increment(other);
+        },
+        { timeout: 1_000 },
+      );
+    } finally {
+      isDone = true;
+      await Promise.all(readers);
+    }
+    expect((await db.get(definition))?.text()).toBe('new');
   }),
 );
