@@ -59,7 +59,7 @@ export function newPriority(core: ClientCore): number {
   return core.lastPriority;
 }
 
-export type VersionCheck = PlacedCheck & { readonly version: number };
+type VersionCheck = PlacedCheck & { readonly version: number };
 
 export function isOfPresentKey(check: PlacedCheck): check is VersionCheck {
   return check.kind === CheckKind.version && check.version > 0;
