@@ -101,5 +101,9 @@ export function entryOf(
     key += part;
   }
   if (!isUnique) key += id;
-  return model.scope.keys.prefixBytes + Buffer.byteLength(prefix + key) <= limits.keyBytes ? key : undefined;
+  const room = limits.keyBytes - model.scope.keys.prefixBytes;
+  // A code unit has at most three bytes.
+  return 3 * (prefix.length + key.length) <= room || Buffer.byteLength(prefix + key) <= room
+    ? key
+    : undefined;
 }

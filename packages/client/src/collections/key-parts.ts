@@ -48,25 +48,32 @@ export function numberText(value: unknown): string | undefined {
       : undefined;
 }
 
+function wholePart(digits: string): string {
+  const { length } = digits;
+  return (
+    (length <= SHORT_DIGITS ? String.fromCharCode(96 + length) : `z${String(length).padStart(3, '0')}`) +
+    digits
+  );
+}
+
 function encodeNumber(text: string): string | undefined {
   const [, sign, before = '', after = '', exponent = 0] = NUMBER.exec(text) as RegExpExecArray;
   const point = before.length + Number(exponent);
   const digits = '0'.repeat(Math.max(0, -point)) + (before + after).padEnd(point, '0');
   const whole = digits.slice(0, Math.max(0, point)).replace(/^0+/, '') || '0';
   const fraction = digits.slice(Math.max(0, point)).replace(/0+$/, '');
-  const { length } = whole;
-  if (length > DIGITS_MAX) return undefined;
-  const isShort = length <= SHORT_DIGITS;
-  const magnitude = (isShort ? '' : String(length).padStart(3, '0')) + whole + (fraction && `.${fraction}`);
-  if (sign === '' || magnitude === '0') return (isShort ? String.fromCharCode(96 + length) : 'z') + magnitude;
-  // The last character puts -1 after -1.5.
-  return `${isShort ? String.fromCharCode(91 - length) : 'A'}${complement(magnitude)}~`;
+  if (whole.length > DIGITS_MAX) return undefined;
+  const magnitude = wholePart(whole) + (fraction && `.${fraction}`);
+  if (sign === '' || magnitude === 'a0') return magnitude;
+  // The letters Z to A mirror a to z. The last character puts -1 after -1.5.
+  return `${String.fromCharCode(187 - magnitude.charCodeAt(0))}${complement(magnitude.slice(1))}~`;
 }
 
 /** Returns undefined for a value that cannot be part of a key. An absent field counts as null, and a date as its JSON text. */
 export function encodePart(value: unknown): string | undefined {
   if (typeof value === 'string') return value.isWellFormed() ? `~${escapeText(value)}${PART_END}` : undefined;
   if (value === null || value === undefined) return NULL_PART;
+  if (Number.isSafeInteger(value) && (value as number) >= 0) return wholePart(String(value)) + PART_END;
   if (typeof value === 'boolean') return Number(value) + PART_END;
   if (hasJsonForm(value)) return encodePart(value.toJSON() ?? {});
   const text = numberText(value);

@@ -157,7 +157,8 @@ export async function pageOf<T>(model: Model<T>, query: PageQuery, { index, rows
   for (const row of rows.slice(0, size)) {
     const { id, record } = row;
     if (record === undefined) continue;
-    const parsed = await parseRecord(model, prefix + RECORDS + id, record);
+    const result = parseRecord(model, prefix + RECORDS + id, record);
+    const parsed = result instanceof Promise ? await result : result;
     const value = parsed instanceof InvalidValueError ? jsonOf(record) : parsed.value;
     if (index !== undefined && value !== undefined && !hasEntry(model, index, prefix, row, value)) continue;
     if (parsed instanceof InvalidValueError && onInvalid !== undefined) onInvalid(parsed);

@@ -1,5 +1,5 @@
 import { InvalidValueError } from '../errors.ts';
-import { orThrow } from '../json/codec.ts';
+import { after, type Eventual, orThrow } from '../json/codec.ts';
 import { parseExactly, parseValue } from '../json/numbers.ts';
 import type { Origin } from '../json/origin.ts';
 import { copyOf, differences, type Fields, fieldOf, isPlain } from '../json/tree.ts';
@@ -31,18 +31,19 @@ export function jsonOf(record: KeyRecord | undefined): Fields | undefined {
 }
 
 /** Parses a stored record. `origin` returns what a write needs to replace it. */
-export async function parseRecord<T>(
+export function parseRecord<T>(
   { codec }: Pick<Model<T>, 'codec'>,
   key: string,
   record: KeyRecord,
-): Promise<{ readonly value: T; readonly origin: () => Origin } | InvalidValueError> {
-  const parsed = await codec.parse(key, record.value, record.version);
-  if (parsed instanceof InvalidValueError)
-    parsed.message = parsed.message.replace(
-      /replace or delete it(?=[^:]*$)/,
-      'delete it, convert it with migrate()',
-    );
-  return parsed;
+): Eventual<{ readonly value: T; readonly origin: () => Origin } | InvalidValueError> {
+  return after(codec.parse(key, record.value, record.version), (parsed) => {
+    if (parsed instanceof InvalidValueError)
+      parsed.message = parsed.message.replace(
+        /replace or delete it(?=[^:]*$)/,
+        'delete it, convert it with migrate()',
+      );
+    return parsed;
+  });
 }
 
 export async function draftOfText<T>({ codec }: Model<T>, key: string, text: string): Promise<Draft<T>> {

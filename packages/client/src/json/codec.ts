@@ -11,7 +11,7 @@ import { mayRound, parseExactly, parseValue } from './numbers.ts';
 import { jsonRules } from './option-rules.ts';
 import { ABSENT, detached, type Origin, withOrigin } from './origin.ts';
 import type { SchemaResult, StandardSchema } from './schema.ts';
-import { covers } from './tree.ts';
+import { covers, flatCopyOf } from './tree.ts';
 import type { JsonOptions, JsonRecord } from './types.ts';
 import { JsonWriter, Refusal } from './writer.ts';
 
@@ -21,18 +21,19 @@ export function orThrow<T>(result: T | InvalidValueError): T {
 }
 
 /** A result that is a promise only if the schema is asynchronous. */
-type Eventual<T> = T | Promise<T>;
+export type Eventual<T> = T | Promise<T>;
 
-function after<T, R>(result: Eventual<T>, next: (value: T) => Eventual<R>): Eventual<R> {
+export function after<T, R>(result: Eventual<T>, next: (value: T) => Eventual<R>): Eventual<R> {
   return result instanceof Promise ? result.then(next) : next(result);
 }
 
 /** `origin` returns what a write needs to replace the value. */
 type Parsed<T> = { readonly value: T; readonly origin: () => Origin } | InvalidValueError;
 
-/** The schema's output, its input, and whether that has the exact numbers of the text. */
+/** The schema's output, its input, and whether that has the exact numbers of the text. `flat` is a result of `flatCopyOf`. */
 type Validated<T> =
-  { readonly value: T; readonly json: unknown; readonly isExact: boolean } | InvalidValueError;
+  | { readonly value: T; readonly json: unknown; readonly isExact: boolean; readonly flat?: unknown }
+  | InvalidValueError;
 
 const NOT_JSON: readonly ValueIssue[] = [{ path: [], message: 'it is not JSON' }];
 
@@ -98,10 +99,10 @@ export class JsonCodec<T> {
       return this.#error(key, version, NOT_JSON);
     return after(this.#validate(key, text, version), (validated): Parsed<T> => {
       if (validated instanceof InvalidValueError) return validated;
-      const { value, json, isExact } = validated;
+      const { value, json, isExact, flat } = validated;
       try {
         // A schema can change its input.
-        if (isExact && (this.#schema === undefined || covers(value, JSON.parse(text))))
+        if (isExact && (this.#schema === undefined || covers(value, flat ?? JSON.parse(text))))
           return { value, origin: () => ({ seen: JSON.parse(text), stored: parseExactly(text) }) };
         const read = withOrigin(value, parseExactly(text), this.#keys.describe(key));
         return { value: read.value, origin: () => read.origin };
@@ -181,11 +182,12 @@ export class JsonCodec<T> {
       return this.#error(key, version, NOT_JSON);
     }
     if (this.#schema === undefined) return { value: json as T, json, isExact };
+    const flat = flatCopyOf(json);
     const onThrown = (thrown: unknown): InvalidValueError => this.#schemaError(key, version, json, thrown);
     const onResult = (result: SchemaResult<T>): Validated<T> =>
       result.issues
         ? this.#error(key, version, issuesOf(result.issues, json), json)
-        : { value: result.value, json, isExact };
+        : { value: result.value, json, isExact, flat };
     try {
       const result = this.#schema['~standard'].validate(json);
       return 'then' in result ? Promise.resolve(result).then(onResult).catch(onThrown) : onResult(result);

@@ -43,6 +43,13 @@ export function copyOf(value: unknown): unknown {
   return Object.fromEntries(Object.keys(value).map((name) => [name, copyOf(value[name])]));
 }
 
+/** Copies a JSON object that contains no other, which is much faster than parsing it again. Otherwise it returns undefined. */
+export function flatCopyOf(json: unknown): Fields | undefined {
+  if (!isPlain(json)) return undefined;
+  for (const name in json) if (typeof json[name] === 'object' && json[name] !== null) return undefined;
+  return { ...json };
+}
+
 /** Whether `value` has everything that is in `json`. Its objects may have further fields. */
 export function covers(value: unknown, json: unknown): boolean {
   if (value === json) return true;
