@@ -1,30 +1,9 @@
-import { AbortedError, type Db, IndexNotReadyError } from '@flotilla/client';
+import { AbortedError, IndexNotReadyError } from '@flotilla/client';
 import { expect, test } from 'vitest';
 import { z } from 'zod';
-import { bareIssuesOf, Issue, issuesOf, keysOf, numbersOf, withDb } from './fixture.ts';
+import { bareIssuesOf, Issue, interrupted, issuesOf, keysOf, numbersOf, seed, withDb } from './fixture.ts';
 
 const tenant = 'acme';
-
-async function seed(db: Db, count: number, owner = tenant): Promise<void> {
-  await db.transaction((tx) =>
-    Promise.all(
-      Array.from({ length: count }, (_, number) =>
-        bareIssuesOf(db)
-          .in(tx)
-          .insert({ tenant: owner, number, slug: `s${number}` }),
-      ),
-    ),
-  );
-}
-
-/** Ends long work after its first records. */
-function interrupted() {
-  const stop = new AbortController();
-  return {
-    signal: stop.signal,
-    onProgress: ({ records }: { records: number }) => void (records > 0 && stop.abort()),
-  };
-}
 
 test('an index is refused until its build has finished, which continues where it stopped', () =>
   withDb(async (db) => {

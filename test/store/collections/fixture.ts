@@ -37,3 +37,25 @@ export function numbersOf({ items }: { items: { number: number }[] }): number[] 
 export async function keysOf(db: Db, prefix = 'collection/'): Promise<string[]> {
   return (await db.keys({ prefix }).toArray()).map(({ key }) => key);
 }
+
+/** Inserts records of the tenant `acme` through code that declares no index. */
+export async function seed(db: Db, count: number): Promise<void> {
+  await db.transaction((tx) =>
+    Promise.all(
+      Array.from({ length: count }, (_, number) =>
+        bareIssuesOf(db)
+          .in(tx)
+          .insert({ tenant: 'acme', number, slug: `s${number}` }),
+      ),
+    ),
+  );
+}
+
+/** Ends long work after its first records. */
+export function interrupted() {
+  const stop = new AbortController();
+  return {
+    signal: stop.signal,
+    onProgress: ({ records }: { records: number }) => void (records > 0 && stop.abort()),
+  };
+}

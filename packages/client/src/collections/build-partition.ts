@@ -54,6 +54,9 @@ function save(
   indexes: readonly StoredIndex[],
 ): void {
   tx.put(prefix + DEFINITION, JSON.stringify({ ...definition, indexes }));
+  // A new index needs the records before the position too.
+  const hasNew = indexes.length > definition.indexes.length;
+  if (hasNew || !indexes.some(({ state }) => state === 'building')) tx.delete(prefix + POSITION);
 }
 
 async function readDefinition(
@@ -79,8 +82,6 @@ export async function adopt(
   if (catalog === undefined || definition === undefined) return false;
   const indexes = adopted(catalogOf(model, catalog), definition, builds);
   if (!isDeepStrictEqual(indexes, definition.indexes)) save(tx, prefix, definition, indexes);
-  // A new index needs the records before the position too.
-  if (indexes.length > definition.indexes.length) tx.delete(prefix + POSITION);
   return hasWork(indexes, builds);
 }
 
@@ -98,13 +99,9 @@ async function clear(
   const range = { ...spanOf(entriesOf(index.name)), limit: ENTRIES_PER_STEP };
   const entries = await Array.fromAsync(transactionReads(tx, model.scope, prefix).scan(range));
   for (const [key] of entries) tx.delete(prefix + key);
-  if (entries.length < ENTRIES_PER_STEP)
-    save(
-      tx,
-      prefix,
-      definition,
-      definition.indexes.filter((other) => other !== index),
-    );
+  if (entries.length === ENTRIES_PER_STEP) return;
+  const others = definition.indexes.filter((other) => other !== index);
+  save(tx, prefix, definition, others);
 }
 
 /** Adds the entries of the next records, and returns their number. Writers maintain the entries of all records meanwhile. */
@@ -145,13 +142,8 @@ async function fill(
     tx.put(key, id);
   }
   if (isLast && reached === records.length) {
-    tx.delete(prefix + POSITION);
-    save(
-      tx,
-      prefix,
-      definition,
-      definition.indexes.map((index) => ({ ...index, state: 'ready' })),
-    );
+    const ready = definition.indexes.map((index): StoredIndex => ({ ...index, state: 'ready' }));
+    save(tx, prefix, definition, ready);
   } else tx.put(prefix + POSITION, records[reached - 1]?.[0] as string);
   return reached;
 }

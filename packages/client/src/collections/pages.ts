@@ -84,7 +84,9 @@ function readyIndex(model: Model, { prefix, index }: Query, definition: KeyRecor
 async function indexIn(reads: Reads, model: Model, query: Query): Promise<Index | undefined> {
   const [definition] = await reads.getMany([DEFINITION]);
   if (definition !== undefined) return readyIndex(model, query, definition);
-  for await (const _ of reads.scan({ limit: 1 })) throw incomplete(model, query.prefix);
+  const first = await reads.firstKey();
+  // If another writer has just created the definition, the commit conflicts.
+  if (first !== undefined && first !== DEFINITION) throw incomplete(model, query.prefix);
   return undefined;
 }
 

@@ -7,7 +7,7 @@ import type { CallOptions } from '../promise-operations.ts';
 import { Snapshot } from '../snapshots/snapshot.ts';
 import type { TransactionBuffer } from '../transactions/buffer.ts';
 import { type KeyRecord, textOf } from '../values.ts';
-import type { Span } from './layout.ts';
+import { DEFINITION, type Span } from './layout.ts';
 
 export interface PartitionRange extends Partial<Span> {
   readonly limit?: number;
@@ -19,6 +19,8 @@ export interface Reads {
   getMany(keys: readonly string[]): Promise<(KeyRecord | undefined)[]>;
   scan(range: PartitionRange): AsyncIterable<readonly [key: string, record: KeyRecord]>;
   count(range: Span): Promise<number>;
+  /** A transaction ignores its earlier reads here, which would hide a definition that was created since. */
+  firstKey(): Promise<string | undefined>;
 }
 
 /** With its own scope, a scan of a partition asks only the shard of its tag. */
@@ -40,6 +42,7 @@ export function transactionReads(tx: TransactionBuffer, scope: Scope, prefix: st
       for await (const _ of tx.scanOf(partition.keys, range)) total++;
       return total;
     },
+    firstKey: () => tx.defer(inner, DEFINITION, (_, options) => firstKey(scope, prefix, options)),
   };
 }
 
@@ -58,6 +61,7 @@ export function snapshotReads(snapshot: Snapshot, scope: Scope, prefix: string, 
       for await (const record of partition.scan({ ...range, ...options })) yield [record.key, record];
     },
     count: (range) => partition.count({ ...range, ...options }),
+    firstKey: async () => (await partition.scan({ limit: 1, ...options }).toArray())[0]?.key,
   };
 }
 

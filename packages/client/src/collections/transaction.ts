@@ -1,6 +1,7 @@
 import { InvalidArgumentError } from '../errors.ts';
 import type { KeySpace } from '../key-space.ts';
 import { limitArguments } from '../options/check.ts';
+import type { CallOptions } from '../promise-operations.ts';
 import { TransactionBuffer } from '../transactions/buffer.ts';
 import type { Tx } from '../transactions/types.ts';
 import { recordKey } from './address.ts';
@@ -9,10 +10,20 @@ import { expectedKeys } from './commit.ts';
 import { CATALOGS } from './layout.ts';
 import { checkShape, type Model } from './model.ts';
 import { countIn, pageOf, pageQuery, rowsIn } from './pages.ts';
-import { queryOf } from './query.ts';
-import { transactionReads } from './reads.ts';
+import { type Query, queryOf } from './query.ts';
+import { type Reads, transactionReads } from './reads.ts';
 import { getRecords } from './records.ts';
 import type { IndexName, KeyOf, ListOptions, Page, Where } from './types.ts';
+
+/** What all collections in one transaction share. */
+interface Shared {
+  /** Settles when the pages and counts that were called so far have. */
+  queries: Promise<unknown> | undefined;
+  /** The collections and shapes that were checked. Until a collection has a catalog, each check is a read. */
+  readonly checked: Set<string>;
+}
+
+const sharedByTx = new WeakMap<TransactionBuffer, Shared>();
 
 /**
  * A collection in a running transaction. Created by `collection.in`. Its writes take effect in the order of their calls, and a read sees the earlier ones.
@@ -23,6 +34,7 @@ export class CollectionTx<T, Input, Shape> {
   readonly #model: Model<T>;
   /** Maps the keys of the collection's client to those of the transaction. */
   readonly #inner: KeySpace;
+  readonly #shared: Shared;
 
   /** @internal */
   constructor(tx: Tx, model: Model<T>) {
@@ -38,6 +50,7 @@ export class CollectionTx<T, Input, Shape> {
     this.#tx = tx;
     this.#model = model;
     this.#inner = inner;
+    this.#shared = sharedByTx.getOrInsertComputed(tx, () => ({ queries: undefined, checked: new Set() }));
   }
 
   /** Returns a record, or undefined if it is absent. */
@@ -65,17 +78,14 @@ export class CollectionTx<T, Input, Shape> {
       throw new InvalidArgumentError(
         'a list in a transaction has no timeout or signal: pass them to the transaction',
       );
-    const reads = transactionReads(this.#tx, model.scope, query.prefix);
-    await this.#earlierWrites();
-    return await pageOf(model, query, await rowsIn(reads, model, query));
+    return await pageOf(model, query, await this.#query(query, (reads) => rowsIn(reads, model, query)));
   }
 
   /** Counts the records of a query, of which a transaction can read 10,000. */
   async count<Name extends IndexName<Shape>>(index: Name, where: Where<T, Shape, Name>): Promise<number> {
     const model = this.#model;
     const query = queryOf(model, index, where);
-    await this.#earlierWrites();
-    return await countIn(transactionReads(this.#tx, model.scope, query.prefix), model, query);
+    return await this.#query(query, (reads) => countIn(reads, model, query));
   }
 
   /** Like `Collection.insert`. */
@@ -98,10 +108,27 @@ export class CollectionTx<T, Input, Shape> {
     return this.#write(remove(this.#model, key));
   }
 
+  async #checkShape(options: CallOptions): Promise<void> {
+    const { checked } = this.#shared;
+    const { scope, name, partition, key } = this.#model;
+    const shape = JSON.stringify([scope.keys.describe(name), partition, key]);
+    if (!checked.has(shape)) await checkShape(this.#model, options);
+    checked.add(shape);
+  }
+
   #earlierWrites(): Promise<void> {
     return this.#tx.defer(this.#inner, CATALOGS + this.#model.name, (_, options) =>
-      checkShape(this.#model, options),
+      this.#checkShape(options),
     );
+  }
+
+  /** A query takes several reads, so later writes wait for it. Other queries do not. */
+  #query<R>({ prefix }: Query, read: (reads: Reads) => Promise<R>): Promise<R> {
+    const result = this.#earlierWrites().then(() =>
+      read(transactionReads(this.#tx, this.#model.scope, prefix)),
+    );
+    this.#shared.queries = Promise.allSettled([this.#shared.queries, result]);
+    return result;
   }
 
   /** The reads of all writes start at once. The commit waits for a write that the body has not awaited. */
@@ -111,8 +138,9 @@ export class CollectionTx<T, Input, Shape> {
       return change;
     });
     fetched.catch(() => {});
+    const { queries } = this.#shared;
     return this.#tx.defer(this.#inner, CATALOGS + this.#model.name, async (tx, options) => {
-      const [change] = await Promise.all([fetched, checkShape(this.#model, options)]);
+      const [change] = await Promise.all([fetched, this.#checkShape(options), queries]);
       return await change.run({ tx, options });
     });
   }
