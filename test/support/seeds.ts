@@ -67,6 +67,14 @@ export const seededTests = {
     purpose: 'seeds of jobs during a storm, with workers that are killed, frozen or closed.',
     minutes: 15,
   },
+  'collection-seeds': {
+    path: 'test/store/collections/model/seeds',
+    small: 2,
+    large: 300,
+    purpose:
+      'seeds in each layout, in which collections must agree with a table during builds, migrations and faults.',
+    minutes: 12,
+  },
   'standby-seeds': {
     path: 'test/store/standby/faults',
     small: 2,
