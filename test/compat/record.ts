@@ -5,10 +5,12 @@ import { removeDirectories } from '../support/process/resources.ts';
 import { endAll } from '../support/process/running.ts';
 import { ADAPTERS_SINCE } from './fixture/adapters.ts';
 import { ARCHIVED_SINCE } from './fixture/archived.ts';
+import { COLLECTIONS_SINCE } from './fixture/collections.ts';
 import { DEFAULT_BACKUP_SINCE } from './fixture/default-backup.ts';
 import { generateFixture } from './fixture/generate.ts';
 import { generateAdapters } from './fixture/generate-adapters.ts';
 import { generateArchived } from './fixture/generate-archived.ts';
+import { generateCollections } from './fixture/generate-collections.ts';
 import { generateDefaultBackup } from './fixture/generate-default-backup.ts';
 import { generateLibrary } from './fixture/generate-library.ts';
 import { generateLibraryVersions } from './fixture/generate-library-versions.ts';
@@ -50,6 +52,7 @@ const recorders: readonly Recorder[] = [
   ['succession', SUCCESSION_SINCE, generateSuccession],
   ['queue', QUEUE_SINCE, generateQueue],
   ['schedule', SCHEDULE_SINCE, generateSchedule],
+  ['collections', COLLECTIONS_SINCE, generateCollections],
   ['default-backup', DEFAULT_BACKUP_SINCE, generateDefaultBackup],
   ...SCENES.filter((scene) => scene.createdBy === undefined || scene.release === release).map(
     (scene): Recorder => [scene.part, scene.release, (checkout) => generateVoters(checkout, scene)],

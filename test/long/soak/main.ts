@@ -23,6 +23,7 @@ import { endAll } from '../../support/process/running.ts';
 import { keyvAndLevel } from './adapters.ts';
 import { applicationActivities } from './application-activities.ts';
 import { cachedScans } from './cached-scans.ts';
+import { collections } from './collections.ts';
 import type { Activity, Context } from './context.ts';
 import { ARCHIVE, Deployment, SERVERS, STORES } from './deployment.ts';
 import { checkEvidence } from './evidence.ts';
@@ -139,6 +140,7 @@ function allActivities(): [string, Activity][] {
     ...httpActivities,
     ...shellActivities,
     ...typedActivities,
+    collections,
     'Keyv and Level': keyvAndLevel,
     'snapshot reads': snapshotReads,
     'cached scans': cachedScans,
