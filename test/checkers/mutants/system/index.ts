@@ -4,6 +4,7 @@ import { callArguments } from './arguments.ts';
 import { atomicReads } from './atomic-reads.ts';
 import { backups } from './backups.ts';
 import { budgets } from './budgets.ts';
+import { collections } from './collections.ts';
 import { configs } from './configs.ts';
 import { contention } from './contention.ts';
 import { doublings } from './doublings.ts';
@@ -78,6 +79,7 @@ export const sabotages: readonly Sabotage[] = [
   ...tiering,
   ...locks,
   ...queue,
+  ...collections,
   ...usage,
   ...values,
   ...upgrades,
