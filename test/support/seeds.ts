@@ -73,7 +73,7 @@ export const seededTests = {
     large: 300,
     purpose:
       'seeds in each layout, in which collections must agree with a table during builds, migrations and faults.',
-    minutes: 12,
+    minutes: 15,
   },
   'standby-seeds': {
     path: 'test/store/standby/faults',

@@ -23,7 +23,6 @@ const Newer = Older.extend({ priority: z.int().default(DEFAULT_PRIORITY) });
 
 /** A record of the table. Migrations are checked separately, so it has no marks. */
 export type Row = Readonly<Omit<z.output<typeof Newer>, 'marks'>>;
-export type Field = keyof Row | 'marks';
 
 export const INDEXES = {
   byCode: { fields: ['code'], unique: true },

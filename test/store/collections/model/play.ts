@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { Prng } from '@flotilla/base';
-import { type Db, FlotillaError } from '@flotilla/client';
+import { type Db, FlotillaError, type KeyRecord } from '@flotilla/client';
 import { testCluster } from '@flotilla/testkit';
 import { INDEXES } from './application.ts';
 import { Trial, tolerate, type World } from './trial.ts';
@@ -23,10 +23,19 @@ const BOUNDARIES = [
   'all/users/record/c',
 ];
 
-async function audit(db: Db, trials: readonly Trial[]): Promise<string[][]> {
-  const checks = trials.map((trial) => trial.beginAudit());
+async function readSnapshot(db: Db): Promise<KeyRecord[]> {
   await using snapshot = await db.snapshot({ prefix: 'collection/' });
-  const records = await snapshot.scan().toArray();
+  return await snapshot.scan().toArray();
+}
+
+/** The stores refuse frequent snapshots, and the last audit must succeed. */
+function readInTransaction(db: Db): Promise<KeyRecord[]> {
+  return db.transaction((tx) => tx.scan({ prefix: 'collection/' }).toArray(), { timeout: 30_000 });
+}
+
+async function audit(trials: readonly Trial[], read: () => Promise<KeyRecord[]>): Promise<string[][]> {
+  const checks = trials.map((trial) => trial.beginAudit());
+  const records = await read();
   return checks.map((check) => check(records));
 }
 
@@ -89,11 +98,11 @@ export async function play(seed: number, layout: Layout, note: World['note']): P
           reshape(world, operator, layout),
           cluster
             .advance(random.below(80))
-            .then(() => audit(operator, trials))
+            .then(() => audit(trials, () => readSnapshot(operator)))
             .then(() => note('audits during the run'), tolerate),
         ]);
       for (const trial of trials) await trial.finish();
-      for (const ready of await audit(operator, trials))
+      for (const ready of await audit(trials, () => readInTransaction(operator)))
         assert.deepEqual(ready.sort(), Object.keys(INDEXES).sort());
     },
     { withinMs: 300_000 },

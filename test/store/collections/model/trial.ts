@@ -103,7 +103,7 @@ export class Trial {
     }
   }
 
-  /** Call it before a snapshot opens. It returns the check of that snapshot's keys, which returns the ready indexes. */
+  /** Call it before reading the keys of one instant. It returns the check of those keys, which returns the ready indexes. */
   beginAudit(): (records: readonly KeyRecord[]) => string[] {
     const start = ++this.#clock;
     return (records) => {
