@@ -7,6 +7,7 @@ import { scaleCommand } from './cluster/scale/command.ts';
 import { shardsCommand } from './cluster/shards/command.ts';
 import { tierCommand } from './cluster/tier/command.ts';
 import { upgradeCommand } from './cluster/upgrade/command.ts';
+import { collectionCommand } from './data/collection/command.ts';
 import { dataCommands } from './data/commands.ts';
 import { lockCommands } from './data/lock/commands.ts';
 import { queueCommand } from './data/queue/command.ts';
@@ -41,7 +42,7 @@ import { completionCommand } from './shell/completion/command.ts';
 /** All commands, by task. The help, the reference and completion are generated from this table. */
 export const commandTable: readonly Section[] = [
   { heading: 'Run servers', commands: [devCommand, storeCommand, gatewayCommand, kubernetesCommand] },
-  { heading: 'Read and write keys', commands: [...dataCommands, txnCommand] },
+  { heading: 'Read and write keys', commands: [...dataCommands, txnCommand, collectionCommand] },
   { heading: 'Watch and coordinate', commands: [watchCommand, ...lockCommands, queueCommand] },
   {
     heading: 'Import, export and back up',

@@ -130,6 +130,14 @@ export class Db implements AsyncDisposable {
     return this.#scope.keys.prefixBytes;
   }
 
+  /**
+   * The connection and the namespace, for the functions of `internal/collections`.
+   * @internal
+   */
+  get callScope(): Scope {
+    return this.#scope;
+  }
+
   /** Returns a typed view of the keys that start with `prefix`, whose values are JSON. The schema determines the types. */
   json<T, Input = T>(prefix: Bytes, options: JsonOptions<T, Input>): JsonView<T, Input>;
   /**
@@ -441,7 +449,8 @@ export class Db implements AsyncDisposable {
   /**
    * Deletes all keys in a range; an empty prefix matches every key. Not atomic: after an error, part of the
    * range may be deleted, and a retry deletes the rest. `timeout` applies to each step. Held locks, elections and the receipts
-   * of request IDs stay, unless the range names them, as the prefix `flotilla/lock/` does.
+   * of request IDs stay, unless the range names them, as the prefix `flotilla/lock/` does. It refuses a range that has only a part
+   * of a collection's partition.
    *
    * @example
    * ```ts

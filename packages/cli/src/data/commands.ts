@@ -15,6 +15,7 @@ import { CommandFailure, ExitCode, QuietExit } from '../framework/failure.ts';
 import { type Flags, givenOptions, type OptionsOf } from '../framework/flags.ts';
 import { readAll } from '../framework/stdin.ts';
 import { jsonField, jsonRecord } from '../framework/text/bytes.ts';
+import { writableKeyOf } from './collection-keys.ts';
 import { expire, ttl } from './expiry.ts';
 import { count, deletePrefix, scan } from './ranges.ts';
 
@@ -76,7 +77,7 @@ const put = defineCommand({
   examples: ['put greeting hello', 'put greeting "hello again" --if-present --ttl 10m'],
   flags: { ...hexFlag, ...fileFlag, ...putFlags },
   async run(context, args, options) {
-    const key = keyOf(args[0], options);
+    const key = await writableKeyOf(args[0], options);
     const conditions = givenOptions(options, putFlags);
     const value = await valueBytes(args[1], options, context);
     const database = await context.database();
@@ -121,7 +122,7 @@ const del = defineCommand({
     if (options.plan || options.all) {
       throw new CommandFailure('--plan and --all need --prefix: nothing was deleted');
     }
-    const key = keyOf(args[0], options);
+    const key = await writableKeyOf(args[0], options);
     const conditions = givenOptions(options, delConditionFlags);
     const database = await context.database();
     await printWriteResult(context, key, options, await database.delete(key, conditions));
@@ -134,7 +135,7 @@ const append = defineCommand({
   examples: ['append greeting "!"', 'append log --file entry.txt'],
   flags: { ...hexFlag, ...fileFlag, ...writeFlags },
   async run(context, args, options) {
-    const key = keyOf(args[0], options);
+    const key = await writableKeyOf(args[0], options);
     const conditions = givenOptions(options, writeFlags);
     const value = await valueBytes(args[1], options, context);
     const database = await context.database();
@@ -159,7 +160,7 @@ const incr = defineCommand({
   flags: { ...hexFlag, ...incrFlags },
   async run(context, args, options) {
     const { output } = context;
-    const key = keyOf(args[0], options);
+    const key = await writableKeyOf(args[0], options);
     const amount = int64(args[1] ?? '1');
     const limits = givenOptions(options, incrFlags);
     const database = await context.database();
@@ -186,7 +187,7 @@ const cas = defineCommand({
   examples: ['cas greeting hello goodbye', 'cas lock me me --ttl 30s'],
   flags: { ...hexFlag, ...casFlags },
   async run(context, args, options) {
-    const key = keyOf(args[0], options);
+    const key = await writableKeyOf(args[0], options);
     const expected = bytesOf(args[1], 'the expected value', options);
     const value = bytesOf(args[2], 'the new value', options);
     const conditions = { ...givenOptions(options, casFlags), ifValue: expected };

@@ -4,6 +4,7 @@ import { defineCommand } from '../framework/command-spec.ts';
 import { hexFlag, keyOf } from '../framework/data-arguments.ts';
 import { ExitCode, QuietExit } from '../framework/failure.ts';
 import { jsonField } from '../framework/text/bytes.ts';
+import { writableKeyOf } from './collection-keys.ts';
 
 /** Commands that read and change a time to live. */
 
@@ -34,7 +35,7 @@ export const expire = defineCommand({
   flags: hexFlag,
   async run(context, args, options) {
     const { output } = context;
-    const key = keyOf(args[0], options);
+    const key = await writableKeyOf(args[0], options);
     const ms = args[1] === 'never' ? Number.POSITIVE_INFINITY : parseDuration(args[1]);
     const database = await context.database();
     const exists = await (Number.isFinite(ms) ? database.expire(key, ms) : database.persist(key));

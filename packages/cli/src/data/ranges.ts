@@ -122,6 +122,8 @@ export async function deletePrefix(context: Context, text: string, options: Dele
   if (prefix.length === 0 && !options.all && !plan) {
     throw new CommandFailure('the prefix is empty: add --all to delete every key');
   }
+  const { checkWholePrefix } = await import('@flotilla/client/internal/collection-keys');
+  checkWholePrefix(prefix);
   const database = await context.database();
   if (!plan && !options.yes) await confirmDeletion(context, database, prefix, options.hex);
   const keys = plan

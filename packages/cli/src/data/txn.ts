@@ -3,6 +3,7 @@ import { defineCommand } from '../framework/command-spec.ts';
 import { CommandFailure } from '../framework/failure.ts';
 import { parseOption } from '../framework/globals.ts';
 import { inputName, openInput, STANDARD_INPUT } from '../framework/stdin.ts';
+import { refuseCollectionKey } from './collection-keys.ts';
 import { decodeInput } from './transfer/decode.ts';
 import { readLines } from './transfer/line-reader.ts';
 
@@ -46,6 +47,7 @@ export const txnCommand = defineCommand({
     if (text.trim() === '') throw new CommandFailure(`${name}: the input is empty: expected ${SHAPE}`);
     const { commitAtomicRequest, parseAtomicRequest } = await import('@flotilla/gateway/atomic-request');
     const request = parseOption(name, () => parseAtomicRequest(text));
+    for (const { key } of request.writes) await refuseCollectionKey(key);
     const result = await commitAtomicRequest(await context.database(), request);
     const [checks, writes] = [request.checks.length, request.writes.length];
     if (output.json) return output.value({ ...result, checks, writes });

@@ -1,5 +1,7 @@
 import { EMPTY_BYTES, FlotillaError } from '@flotilla/base';
 import { isLockKey } from '@flotilla/wire';
+import { deleteDefinitions, startsInCollections } from '../collections/before-delete.ts';
+import { checkWholePartitions } from '../collections/whole-partitions.ts';
 import { DeleteRange, type KeyRange } from '../core/index.ts';
 import { InvalidArgumentError } from '../errors.ts';
 import { adviceByName, checkOptions, type OptionRules } from '../options/check.ts';
@@ -47,7 +49,7 @@ function namesLocks({ prefix, from, to = EMPTY_BYTES }: KeyRange): boolean {
   return isLockKey(prefix ?? EMPTY_BYTES, true) || isLockKey(shared, true);
 }
 
-/** Returns the number of deleted records. With `isWhole`, it does not look for locks. */
+/** Returns the number of deleted records. With `isWhole`, it does not look for locks or collections. */
 export async function deleteRange(
   scope: Scope,
   options: DeleteRangeOptions,
@@ -56,11 +58,14 @@ export async function deleteRange(
   checkOptions('deleteRange', options, deleteRangeRules);
   checkBounds(options);
   const range = scope.keys.range(options);
+  if (!isWhole) checkWholePartitions(range);
+  const definitions =
+    isWhole || !startsInCollections(range) ? 0 : await deleteDefinitions(scope, range, limitsOf(options));
   const keepsLocks = !isWhole && !namesLocks(range);
   const create = (done: () => void): DeleteRange =>
     new DeleteRange(scope.core, range, timeoutOf(options), done, keepsLocks);
   const { deleted, isProbe } = await runToEnd(options.signal, create);
-  return isProbe ? deleteExceptLocks(scope, options) : deleted;
+  return definitions + (isProbe ? await deleteExceptLocks(scope, options) : deleted);
 }
 
 /**

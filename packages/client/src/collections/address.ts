@@ -101,9 +101,11 @@ export function entryOf(
     key += part;
   }
   if (!isUnique) key += id;
-  const room = limits.keyBytes - model.scope.keys.prefixBytes;
+  return fitsInKey(model, prefix + key) ? key : undefined;
+}
+
+export function fitsInKey({ scope }: Model, key: string): boolean {
+  const room = limits.keyBytes - scope.keys.prefixBytes;
   // A code unit has at most three bytes.
-  return 3 * (prefix.length + key.length) <= room || Buffer.byteLength(prefix + key) <= room
-    ? key
-    : undefined;
+  return 3 * key.length <= room || Buffer.byteLength(key) <= room;
 }

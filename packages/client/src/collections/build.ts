@@ -32,6 +32,22 @@ export function changeCatalog(
   });
 }
 
+/** Makes one partition follow the catalog. */
+export async function follow(
+  model: Model,
+  prefix: string,
+  work: Work,
+  builds: boolean,
+  hasFailed: () => boolean,
+): Promise<void> {
+  while (await step(model, work.options, (tx) => adopt(tx, model, prefix, builds)))
+    for (let records: number | undefined = 0; records !== undefined;) {
+      if (hasFailed()) return;
+      records = await step(model, work.options, (tx) => advance(tx, model, prefix, builds));
+      if (records !== undefined) work.add(0, records);
+    }
+}
+
 /**
  * Visits all partitions until the catalog has not changed during a visit. Without `builds`, it only drops. Returns the final
  * catalog, and the names of the indexes that the partitions had.
@@ -51,13 +67,8 @@ async function settle(
       const stored = definitionOf(model, definition);
       for (const { name } of stored.indexes) seen.add(name);
       if (hasWork(adopted(wanted, stored, builds), builds))
-        while (await step(model, options, (tx) => adopt(tx, model, prefix, builds)))
-          for (let records: number | undefined = 0; records !== undefined;) {
-            if (hasFailed()) return;
-            records = await step(model, options, (tx) => advance(tx, model, prefix, builds));
-            if (records !== undefined) work.add(0, records);
-          }
-      work.add(1, 0);
+        await follow(model, prefix, work, builds, hasFailed);
+      if (!hasFailed()) work.add(1, 0);
     });
     let isSettled = false;
     const catalog = await changeCatalog(model, options, (current, version) => {

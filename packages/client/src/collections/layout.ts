@@ -10,6 +10,7 @@ export const ROOT = 'collection/';
 export const CATALOGS: string = `${ROOT}catalog/`;
 /** The start of every partition that has a hash tag. */
 export const TAGGED: string = `${ROOT}{`;
+export const UNTAGGED: string = `${ROOT}all/`;
 
 /** The first key of a partition. A range delete removes it first, and the rest of the partition is then refused. */
 export const DEFINITION = 'definition';
@@ -60,7 +61,7 @@ export type Migrations = readonly (readonly [name: string, position: string | tr
 
 /** Returns the prefix of a partition. A collection without partitions has no `tag`. */
 export function partitionPrefix(name: string, tag: string | undefined): string {
-  return tag === undefined ? `${ROOT}all/${name}/` : `${TAGGED}${tag}}/${name}/`;
+  return tag === undefined ? `${UNTAGGED}${name}/` : `${TAGGED}${tag}}/${name}/`;
 }
 
 export function entriesOf(index: string): string {

@@ -9,6 +9,7 @@ import {
   type Definition,
   MIGRATIONS,
   type Migrations,
+  POSITION,
   type StoredIndex,
 } from './layout.ts';
 import { catalogOf, definitionOf, type Model, remember } from './model.ts';
@@ -47,7 +48,11 @@ async function newPartition(
   prefix: string,
 ): Promise<{ readonly definition: Definition; create(): void }> {
   const key = CATALOGS + model.name;
-  const [[record], first] = await Promise.all([tx.getMany([key]), firstKey(model.scope, prefix, options)]);
+  // A load or a restore starts by writing the position, so the commit also conflicts with that.
+  const [[record], first] = await Promise.all([
+    tx.getMany([key, prefix + POSITION]),
+    firstKey(model.scope, prefix, options),
+  ]);
   // If another writer has just created the definition, the commit conflicts.
   if (first !== undefined && first !== DEFINITION) throw incomplete(model, prefix);
   const catalog = catalogOf(model, record);

@@ -111,7 +111,7 @@ const rows: readonly Row[] = [
     ['could not find it'],
     races,
     write(
-      'tx.getMany([key])',
+      'tx.getMany([key, prefix + POSITION])',
       "import('../calls/many-keys.ts').then(({ getMany }) => getMany(model.scope, [key], options))",
     ),
   ],

@@ -19,6 +19,7 @@ import { locks } from './locks.ts';
 import { mappedScans } from './mapped-scans.ts';
 import { members } from './members.ts';
 import { moves } from './moves.ts';
+import { operatedCollections } from './operated-collections.ts';
 import { placements } from './placement.ts';
 import { progress } from './progress.ts';
 import { queue } from './queue.ts';
@@ -74,6 +75,7 @@ export const sabotages: readonly Sabotage[] = [
   ...watches,
   ...backups,
   ...loads,
+  ...operatedCollections,
   ...snapshots,
   ...standby,
   ...tiering,

@@ -39,7 +39,7 @@ const rows: readonly Row[] = [
     'a file is checked before the first write',
     ['checked before anything is stored'],
     load,
-    command('total > 0 &&', 'total < 0 &&'),
+    changeOf('cli/data/transfer/failures.ts')('bytes > 0 &&', 'bytes < 0 &&'),
   ],
   [
     'load-repeats-jobs',

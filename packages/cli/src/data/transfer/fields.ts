@@ -1,4 +1,4 @@
-import { escapeControls, quote, shellWord } from '@flotilla/base';
+import { type Child, escapeControls, quote, shellWord } from '@flotilla/base';
 import { CommandFailure } from '../../framework/failure.ts';
 import type { TimeZone } from './time-zone.ts';
 
@@ -17,6 +17,8 @@ export interface FieldOptions {
   readonly valueField: string;
   /** The value is the whole record as JSON, instead of one field. */
   readonly isWholeRecord?: boolean;
+  /** Makes the key and the value of a whole record from its fields. */
+  readonly rowOf?: (members: readonly Child[]) => { readonly key: Uint8Array; readonly value: Uint8Array };
   /** The value of a record whose source has none. */
   readonly defaultValue?: string | undefined;
   readonly ignoredFields: readonly string[];

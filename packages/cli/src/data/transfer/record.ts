@@ -114,8 +114,9 @@ export function wholeRecordOf(
   options: FieldOptions,
   sourceOf: SourceOf,
 ): LoadRecord {
-  const key = keyOf(fields, options, sourceOf);
   const kept = members.filter(({ name = '' }) => !options.ignoredFields.includes(name));
+  if (options.rowOf !== undefined) return options.rowOf(kept);
+  const key = keyOf(fields, options, sourceOf);
   const json = `{${kept.map(({ name, text }) => `${JSON.stringify(name)}:${text}`).join(',')}}`;
   const value = bytesOfText(json, 'the value');
   checkSizes(key, value);

@@ -52,14 +52,16 @@ class SeenKeys {
   }
 }
 
+const ADVICE =
+  'select a unique key, like --key-field tenant,id --key-separator /, or use --allow-repeats to keep one record of each key';
+
 /** Refuses each record that would replace an earlier one. */
-export function withoutRepeatedKeys(entries: Entries): Entries {
+export function withoutRepeatedKeys(entries: Entries, advice: string = ADVICE): Entries {
   const seen = new SeenKeys();
   return mapRecords(entries, (record) => {
     if (!seen.add(record.key) || record.ifAbsent) return record;
     throw new CommandFailure(
-      `the key ${quote(Buffer.from(record.key).toString())} is repeated, so a record would be lost: ` +
-        'select a unique key, like --key-field tenant,id --key-separator /, or use --allow-repeats to keep one record of each key',
+      `the key ${quote(Buffer.from(record.key).toString())} is repeated, so a record would be lost: ${advice}`,
     );
   });
 }

@@ -10,69 +10,29 @@ import {
 import { queuePrefixOf } from '@flotilla/client/internal/queue-keys';
 import { withClientRecords } from '../../data/transfer/client-records.ts';
 import { type DumpMarks, SOURCE_FIELD } from '../../data/transfer/dump-marks.ts';
+import { Failures, isRereadable } from '../../data/transfer/failures.ts';
 import { ignoring } from '../../data/transfer/fields.ts';
 import { withPrefix } from '../../data/transfer/key-prefix.ts';
 import { withImportLeases, withWholeValues } from '../../data/transfer/large-values.ts';
 import { type LoadSummary, type LoadTarget, loadEntries, loadFailure } from '../../data/transfer/load.ts';
+import { inputOptions, type LoadOptions, loadFlags } from '../../data/transfer/load-flags.ts';
 import { LoadPlan, planFailure } from '../../data/transfer/load-plan.ts';
 import { checkReceipts } from '../../data/transfer/receipt-check.ts';
 import { withoutRepeatedKeys } from '../../data/transfer/repeated-keys.ts';
 import type { Entries } from '../../data/transfer/source.ts';
 import { withWholeDumps } from '../../data/transfer/whole-dumps.ts';
 import { defineCommand } from '../../framework/command-spec.ts';
-import type { Output } from '../../framework/output.ts';
 import { untilSignal } from '../../framework/signals/until-signal.ts';
 import { inputBytes, inputName, openInput } from '../../framework/stdin.ts';
 import { bytesOfArgument } from '../../framework/text/bytes.ts';
 import { Progress } from '../../framework/text/progress.ts';
 import { continueVersions } from '../restore/continue-versions.ts';
-import { inputOptions, type LoadOptions, loadFlags } from './load-flags.ts';
 
 /** Long enough to survive an election or a store restart. */
 const LOAD_TIMEOUT_MS = 30_000;
 
-/** Maximum failures reported when a load aborts. Other writes in flight usually fail for the same reason. */
-const REPORTED_FAILURES_MAX = 3;
-
-/** Reports failed lines immediately if the load continues, or in line order at the end if it aborts. */
-class Failures {
-  readonly #output: Output;
-  readonly #file: string;
-  readonly #beforeReport: () => void;
-  #kept: { readonly line: number; readonly message: string }[] = [];
-
-  constructor(output: Output, file: string, beforeReport: () => void) {
-    this.#output = output;
-    this.#file = file;
-    this.#beforeReport = beforeReport;
-  }
-
-  add(line: number, message: string, endsLoad: boolean): Promise<void> {
-    if (endsLoad) this.#kept.push({ line, message });
-    else this.#report(line, message);
-    return this.#output.notesFlushed();
-  }
-
-  flush(): void {
-    this.#kept.sort((left, right) => left.line - right.line);
-    for (const { line, message } of this.#kept.slice(0, REPORTED_FAILURES_MAX)) this.#report(line, message);
-    this.#kept = [];
-  }
-
-  #report(line: number, message: string): void {
-    this.#beforeReport();
-    const output = this.#output;
-    const file = this.#file;
-    if (output.json) output.note(JSON.stringify({ event: 'line-failed', file, line, message }));
-    else output.note(`error: ${file}:${line}: ${message}`);
-  }
-}
-
 const RECEIPT_ADVICE =
   'Load under an unused --prefix, or reset the keys and the IDs from a backup with restore --prefix';
-
-/** Opening such a file again may continue at its end. */
-const DESCRIPTOR = /^\/dev\/(stdin$|fd\/)/;
 
 const NOTHING_DONE = {
   stored: 0,
@@ -147,6 +107,7 @@ export const loadCommand = defineCommand({
     const total = await inputBytes(file);
     // Loaded lazily, to keep the parsers out of other commands.
     const { readEntries } = await import('../../data/transfer/formats.ts');
+    const { LoadedPartitions } = await import('./loaded-partitions.ts');
     const database = await context.database(globals.timeoutGiven ? globals.timeoutMs : LOAD_TIMEOUT_MS);
     const { continueOnError } = options;
     const plan = options.plan ? new LoadPlan(database) : undefined;
@@ -192,7 +153,12 @@ export const loadCommand = defineCommand({
         prefix === undefined ? read : withPrefix(read, prefix),
         queueRule(options),
       );
-      const summary = await loadEntries(isChecked ? entries : withChecks(entries, options), target, {
+      const partitions = new LoadedPartitions(
+        database,
+        target,
+        plan === undefined && !(target instanceof FileCheck),
+      );
+      const summary = await loadEntries(isChecked ? entries : withChecks(entries, options), partitions, {
         continueOnError,
         ifAbsent: options.ifAbsent,
         signal,
@@ -204,10 +170,11 @@ export const loadCommand = defineCommand({
       });
       progress.clear();
       failures.flush();
+      if (summary.resumeLine === undefined) await partitions.finish(output);
       return summary;
     };
     const summary = await untilSignal(async (signal): Promise<LoadSummary> => {
-      const checksFirst = total > 0 && !DESCRIPTOR.test(file) && plan === undefined && !continueOnError;
+      const checksFirst = isRereadable(file, total) && plan === undefined && !continueOnError;
       const found = new FileCheck();
       const check = checksFirst ? await pass(found, false, signal) : undefined;
       if (check?.resumeLine !== undefined) return { ...check, ...NOTHING_DONE };

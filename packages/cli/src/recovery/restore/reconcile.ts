@@ -1,5 +1,6 @@
 import { compareBytes, equalBytes, startsWithBytes } from '@flotilla/base';
 import { AbortedError, ConflictError, type Db, type KeyInfo, type SavedRecord } from '@flotilla/client';
+import { isPositionKey } from '@flotilla/client/internal/collection-keys';
 import { type ReservedKey, reservedKeyOf } from '@flotilla/client/internal/part-layout';
 import { queuePrefixOf } from '@flotilla/client/internal/queue-keys';
 import { isLockKey } from '@flotilla/wire';
@@ -170,12 +171,14 @@ async function removeKey(
   return 'deleted';
 }
 
+export const keyRules: KeyRules = { restore: restoreKey, remove: removeKey };
+
 /** When it settles, no write is in flight. A key is written only after the scan has passed it, so the scan sees no own write. */
 export async function reconcile(
   database: Db,
   records: Batches,
   options: ReconcileOptions,
-  rules: KeyRules = { restore: restoreKey, remove: removeKey },
+  rules: KeyRules = keyRules,
 ): Promise<void> {
   const { prefix, except, overwrite, signal, report } = options;
   const scan: AsyncGenerator<LiveRecord, void> = overwrite
@@ -192,7 +195,8 @@ export async function reconcile(
     if (signal.aborted) throw new AbortedError('stopped by a signal');
     if (isMarkerRecord(key)) return;
     const reported = work().then(
-      (outcome) => report(outcome, key),
+      // The position in a collection's partition is not copied, and has the mark of this restore.
+      (outcome) => (isPositionKey(key) ? undefined : report(outcome, key)),
       (error: unknown) => (error instanceof ConflictError ? report('conflicts', key) : Promise.reject(error)),
     );
     window.add(reported, key.length + valueBytes);

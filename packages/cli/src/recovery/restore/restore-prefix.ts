@@ -1,12 +1,14 @@
 import { binaryText, compareBytes, equalBytes, plural, startsWithBytes } from '@flotilla/base';
 import type { SavedRecord } from '@flotilla/client';
 import { checkPrefixPlacement } from '@flotilla/client/internal/backups';
+import { checkWholePrefix } from '@flotilla/client/internal/collection-keys';
 import { isHashedKeyvKey } from '@flotilla/client/internal/part-layout';
 import { namesQueue, queuePrefixOf } from '@flotilla/client/internal/queue-keys';
 import { limits } from '@flotilla/wire';
 import { QUEUE_CHOICE } from '../../data/transfer/copy-rules.ts';
 import { SOURCE_FIELD } from '../../data/transfer/dump-marks.ts';
 import { checkPartsWithin } from '../../data/transfer/large-values.ts';
+import { IncompletePartitions } from '../../data/transfer/partition-copies.ts';
 import { checkReceipts } from '../../data/transfer/receipt-check.ts';
 import { ReceiptSummary } from '../../data/transfer/receipt-summary.ts';
 import { movedKey, receiptsOf, withItsReceipts } from '../../data/transfer/receipts.ts';
@@ -24,6 +26,7 @@ import { restoreReceipts } from './prefix-receipts.ts';
 import { PrefixReport } from './prefix-report.ts';
 import { QueueGuard } from './queue-guard.ts';
 import { reconcile } from './reconcile.ts';
+import { RestoredPartitions } from './restored-partitions.ts';
 
 /** `restore --prefix`. */
 
@@ -58,6 +61,7 @@ function requestOf(options: PrefixOptions): Request {
       '--delete-extra would delete the keys of --prefix, because they also start with --to-prefix: omit it, or choose another --to-prefix',
     );
   }
+  checkWholePrefix(to);
   return { from, to, overwrite, deleteExtra, plan, hex };
 }
 
@@ -115,6 +119,7 @@ export async function restorePrefix(
   const database = await context.database(timeoutMs);
   using sorter = new RecordSorter();
   const guard = new QueueGuard(database, 'restore');
+  const partitions = new RestoredPartitions(database, request);
   const includes = (queue: Uint8Array): boolean =>
     !options.skipQueues && (options.queues || namesQueue(to, queue));
   const needsChoice = (request.overwrite || request.deleteExtra) && !options.queues && !options.skipQueues;
@@ -145,6 +150,7 @@ export async function restorePrefix(
     for (const { key, value } of keys) checkPartsWithin(from, key, value, hex);
     const targets = moved(keys, false);
     for (const { key } of targets) noteQueueOf(key, true);
+    for (const [at, record] of targets.entries()) partitions.add(record, (keys[at] as SavedRecord).key);
     await Promise.all([receipts.add(moved(ids, true)), sorter.add(targets)]);
   };
   await untilSignal(async (signal) => {
@@ -172,6 +178,7 @@ export async function restorePrefix(
       for await (const { keyBytes } of database.keys({ prefix: to, signal }))
         noteQueueOf(keyBytes, request.deleteExtra);
     if (undecided.size > 0) throw choiceNeeded([...undecided.values()], hex);
+    await partitions.check(output);
     const resets = options.resetRequestIds;
     if (!options.keepRequestIds)
       await checkReceipts(
@@ -191,23 +198,37 @@ export async function restorePrefix(
     try {
       if (liveIds !== undefined)
         await restoreReceipts(database, receipts.sorted(), liveIds, resets, { plan, signal, report: add });
-      await reconcile(database, sorter.sorted(), {
-        ...request,
-        prefix: to,
-        except: liveIds,
-        includes,
-        guard,
-        signal,
-        report: add,
-      });
+      if (!plan) await partitions.begin();
+      await reconcile(
+        database,
+        sorter.sorted(),
+        {
+          ...request,
+          prefix: to,
+          except: liveIds,
+          includes,
+          guard,
+          signal,
+          report: add,
+        },
+        partitions,
+      );
+      if (!plan) await partitions.finish(output);
       if (!plan && report.counts.conflicts === 0) await guard.end();
       isComplete = report.counts.conflicts === 0;
     } catch (error) {
-      throw plan || error instanceof WorkersFound ? error : unfinished(error, changedKeys(report), again);
+      throw plan || error instanceof WorkersFound || error instanceof IncompletePartitions
+        ? error
+        : unfinished(error, changedKeys(report), again);
     } finally {
       await report.finish(backupId, isComplete, performance.now() - startedAt);
     }
-    if (isComplete && changedKeys(report) + report.counts.queueRecords === 0 && !output.json) {
+    if (
+      isComplete &&
+      changedKeys(report) + report.counts.queueRecords === 0 &&
+      !partitions.keepsAny &&
+      !output.json
+    ) {
       await output.flush();
       const why =
         report.counts.existing > 0

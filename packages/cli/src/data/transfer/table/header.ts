@@ -19,6 +19,8 @@ export interface TableOptions extends FieldOptions {
   readonly nullText?: string | undefined;
   /** Rows are stored whole if the table has no value column. */
   readonly mayLackValue?: boolean;
+  /** Says what to do if the key's columns are missing. */
+  readonly columnAdvice?: string;
 }
 
 interface Header {
@@ -123,7 +125,9 @@ function namedHeader(
     (isWhole) => headerOf(columns, syntax, options, isWhole) ?? [],
   );
   if (header !== undefined) return header;
-  throw malformedInput(`--columns does not name ${wantedColumns(options)}: ${SELECT}`);
+  throw malformedInput(
+    `--columns does not name ${wantedColumns(options)}: ${options.columnAdvice ?? SELECT}`,
+  );
 }
 
 function checkNames({ names, labels }: Header, options: TableOptions): void {
@@ -195,7 +199,7 @@ export async function findTable(
     const delimiters = dialect.isExport ? `, separated by ${quote(dialect.delimiters[0] as string)}` : '';
     throw malformedInput(
       `no header row names the columns ${wantedColumns(options)}${delimiters}; the table starts with ${shown}. ` +
-        `If it has no header, name its columns, like --columns id,name. Otherwise, ${SELECT}`,
+        `If it has no header, name its columns, like --columns id,name. Otherwise, ${options.columnAdvice ?? SELECT}`,
     );
   }
   const { header, at } = found;

@@ -1,10 +1,10 @@
 import { quote } from '@flotilla/base';
-import { fold } from '../../data/transfer/fields.ts';
-import type { Format, InputOptions } from '../../data/transfer/formats.ts';
-import { isTableFormat } from '../../data/transfer/table/dialects.ts';
-import { timeZoneOf } from '../../data/transfer/time-zone.ts';
 import { CommandFailure } from '../../framework/failure.ts';
 import { type Flags, type OptionsOf, rejectFlags } from '../../framework/flags.ts';
+import { fold } from './fields.ts';
+import type { Format, InputOptions } from './formats.ts';
+import { isTableFormat } from './table/dialects.ts';
+import { timeZoneOf } from './time-zone.ts';
 
 /** The flags of `load`, and the formats to which each applies. */
 
