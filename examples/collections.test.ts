@@ -13,7 +13,7 @@ const Issue = z.object({
   updatedAt: z.int(),
 });
 
-export async function example(db: Db): Promise<void> {
+async function example(db: Db): Promise<void> {
   const issues = db.collection('issues', {
     schema: Issue,
     partition: 'tenant',
@@ -39,7 +39,7 @@ export async function example(db: Db): Promise<void> {
   });
 }
 
-export async function storeCents(db: Db): Promise<void> {
+async function storeCents(db: Db): Promise<void> {
   const Product = z.object({ id: z.string(), cents: z.int() });
   await db
     .collection('products', { schema: Product, key: 'id' })

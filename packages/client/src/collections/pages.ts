@@ -26,7 +26,7 @@ import { incomplete, notReady } from './violations.ts';
 const LIMIT_DEFAULT = 100;
 const LIMIT_MAX = 1_000;
 
-export const listRules: OptionRules<ListOptions> = {
+const listRules: OptionRules<ListOptions> = {
   options: { limit: 'value', cursor: 'value', reverse: 'boolean', onInvalid: 'value', ...callOptions },
   advice: adviceByName({
     'pass the "cursor" of the previous page': 'after offset skip page next',

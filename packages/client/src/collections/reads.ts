@@ -9,7 +9,7 @@ import type { TransactionBuffer } from '../transactions/buffer.ts';
 import { type KeyRecord, textOf } from '../values.ts';
 import { DEFINITION, type Span } from './layout.ts';
 
-export interface PartitionRange extends Partial<Span> {
+interface PartitionRange extends Partial<Span> {
   readonly limit?: number;
   readonly reverse?: boolean;
 }

@@ -10,7 +10,7 @@ import { limits } from '../limits.ts';
  * because a store must end its scan before it can get a record.
  */
 
-export interface MappedRecord {
+interface MappedRecord {
   /** 0 if the record is absent. */
   version: number;
   createVersion: number;
@@ -18,7 +18,7 @@ export interface MappedRecord {
 }
 
 /** An entry, with the fields of its record. */
-export interface MappedEntry extends MappedRecord {
+interface MappedEntry extends MappedRecord {
   readonly key: Uint8Array;
   /** The value of the entry, which is the record's key without the prefix. */
   readonly name: Uint8Array;

@@ -13,7 +13,7 @@ export interface SourceCluster {
   readonly revision: number;
 }
 
-export interface DumpedPrefix {
+interface DumpedPrefix {
   readonly prefixHex: string;
   /** The digests of its `ReceiptSummary`. */
   readonly requests: readonly string[];
