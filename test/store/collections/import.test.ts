@@ -32,6 +32,7 @@ test('the exports of PostgreSQL give the same records, which the application fin
 
 test('no row replaces or joins another, and an import that has stopped can be repeated', () =>
   withCommands(async (db, run) => {
+    expect((await run(CREATE)).err).toContain('the input is empty');
     const twice = await run(CREATE, row(1), row(1));
     expect(twice.err).toMatch(/:2: .* is repeated.*Nothing was stored/s);
     const misnamed = await run(CREATE, row(1, { status: 'open', slug: 'a' }));

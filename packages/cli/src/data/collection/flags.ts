@@ -56,6 +56,7 @@ export const importFlags = {
   omitNulls: ['--omit-nulls', 'leave out the fields that are NULL'],
   ignoreFields: loadFlags.ignoreFields,
   ifAbsent: ['--if-absent', 'skip the rows whose keys have other records'],
+  allowPartial: ['--allow-partial', 'accept empty input'],
   continueOnError: loadFlags.continueOnError,
   format: [loadFlags.format[0], loadFlags.format[1], { choices: FORMATS }],
   encoding: loadFlags.encoding,

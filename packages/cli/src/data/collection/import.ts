@@ -89,8 +89,7 @@ function inputOf(file: string, options: CollectionOptions, model: Model, columns
     valueField: '',
     isWholeRecord: true,
     ignoredFields: options.ignoreFields ?? [],
-    // An empty table has an empty export.
-    allowsPartial: true,
+    allowsPartial: options.allowPartial,
     columnAdvice: 'check --key and --partition, or give the columns their names with --rename',
     rowOf(members) {
       const text = columns.recordOf(members, isTable);
