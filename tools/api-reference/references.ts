@@ -41,11 +41,13 @@ const clientPages: readonly Page[] = [
   {
     file: 'data',
     title: 'Connections and data',
-    introduction: '`connect` and its options, reads, writes, typed views, transactions, watches and locks.',
+    introduction:
+      '`connect` and its options, reads, writes, collections, typed views, transactions, watches and locks.',
     sections: {
       Connecting: /client\/src\/connect\.ts$/,
       'The client': /client\/src\/db\.ts$/,
       'Records, options and results': /client\/src\/(values|promise-operations|options\/|calls\/)/,
+      Collections: /client\/src\/collections\//,
       'Typed views': /client\/src\/json\//,
       Transactions: /client\/src\/transactions\//,
       Snapshots: /client\/src\/snapshots\//,
