@@ -165,12 +165,11 @@ const ranked = ({ bids }: Bids): number[] => bids.sort((left, right) => right - 
 
 /** Three nodes with the bids 1 to 3. A command is a bid, or a string that only fills the journal. */
 async function auction(bytes: number, more: object = {}) {
-  const counts = { snapshots: 0, applied: 0 };
+  const counts = { snapshots: 0 };
   const machine = {
     applyVersion: 1,
     initial: (): Bids => ({ padding: 'x'.repeat(bytes), bids: [] }),
     apply({ bids }: Bids, bid: unknown) {
-      counts.applied++;
       if (typeof bid === 'number') bids.push(bid);
     },
     snapshot(state: Bids) {
@@ -192,8 +191,13 @@ async function auction(bytes: number, more: object = {}) {
     propose,
     read,
     warnings: () => (leader.node.status() as ServiceStatus).warnings.join(),
-    useUpAllowance: () =>
-      cluster.finish(Promise.all(Array.from({ length: 100 }, () => leader.node.read(() => 0)))),
+    /** Each call is a new closure with the same text. */
+    readOften: (query: (state: Bids) => unknown = () => 0) =>
+      cluster.finish(
+        Promise.allSettled(
+          Array.from({ length: 30 }, () => leader.node.read((state) => query(state as Bids))),
+        ),
+      ),
     async expectEverywhere(bids: number[]) {
       await cluster.run(1_000);
       for (const each of cluster.nodes) expect(await read(bidsOf, each)).toEqual(bids);
@@ -214,34 +218,52 @@ test('a write of validate is undone and reported, its verdict stands, and the cl
   await expectEverywhere([1, 2, 3, 4]);
 });
 
-test('the calls on a large state are sampled, except those of a function that has written', async () => {
-  const { cluster, counts, read, useUpAllowance } = await auction(LARGE);
-  await expect(read(ranked)).rejects.toThrow('cannot change the state');
-  await useUpAllowance();
+test('frequent queries are sampled, and the first call of another one is still checked', async () => {
+  const { cluster, counts, read, readOften, expectEverywhere } = await auction(LARGE);
+  await readOften();
   const before = counts.snapshots;
-  await useUpAllowance();
+  await readOften();
   expect(counts.snapshots - before).toBeLessThanOrEqual(2);
   await expect(read(ranked)).rejects.toThrow('cannot change the state');
-  await cluster.run(10_000);
-  await expect(read(({ bids }) => bids.pop())).rejects.toThrow('cannot change the state');
-});
-
-test.each(['snapshot', 'close', 'crash'])('a write that no check has seen ends at a %s', async (occasion) => {
-  const { cluster, leader, propose, read, warnings, useUpAllowance, expectEverywhere } = await auction(LARGE);
-  await useUpAllowance();
-  expect(await read(ranked)).toEqual([3, 2, 1]);
-  if (occasion === 'snapshot') await propose('x'.repeat(2 * LARGE));
-  else if (occasion === 'close') await cluster.finish(leader.node.close());
-  else await cluster.run(4_000);
-  expect(warnings()).toContain('a query or validate has changed the state');
-  if (occasion !== 'snapshot') leader.crash().start();
+  await cluster.run(20_000);
+  expect(await readOften(ranked)).toMatchObject(Array(30).fill({ status: 'rejected' }));
   await expectEverywhere([1, 2, 3]);
 });
 
-test('unchecked calls that write nothing cause one rebuild and no warning', async () => {
-  const { cluster, counts, warnings, useUpAllowance } = await auction(LARGE);
-  await useUpAllowance();
-  const before = counts.applied;
+test('functions beyond the limit share one allowance', async () => {
+  const { counts, read } = await auction(20_000);
+  const readDistinct = async (from: number, to: number) => {
+    for (let at = from; at < to; at++)
+      await read(Object.defineProperty(() => 0, 'name', { value: `q${at}` }));
+  };
+  await readDistinct(0, 320);
+  const before = counts.snapshots;
+  await readDistinct(320, 350);
+  expect(counts.snapshots - before).toBeLessThanOrEqual(2);
+});
+
+test('neither harmless queries nor an undone write repeat a command', async () => {
+  let nextId = 0;
+  const { cluster, leader, read, readOften, warnings } = await auction(LARGE, {
+    // The first command takes a snapshot, on which the nodes must agree.
+    apply: ({ bids }: Bids, bid: number) => bids.push(bid === 1 ? -1 : nextId++),
+  });
+  await cluster.run(1_000);
+  const acknowledged = await read(bidsOf);
+  await readOften();
   await cluster.run(10_000);
-  expect([counts.applied - before, warnings()]).toEqual([2, '']);
+  expect([await read(bidsOf), warnings()]).toEqual([acknowledged, '']);
+  await expect(read(ranked)).rejects.toThrow('cannot change the state');
+  expect(await read(bidsOf)).toEqual(acknowledged);
+  await cluster.finish(leader.node.close());
+  expect(nextId).toBe(6);
+});
+
+test('a write remains, with a warning, if undoing it would lose data', async () => {
+  const { read, warnings } = await auction(2_000, {
+    restore: (state: Bids) => ({ ...state, bids: state.bids.slice(0, 1) }),
+  });
+  await expect(read(ranked)).rejects.toThrow('cannot change the state');
+  expect(await read(bidsOf)).toEqual([3, 2, 1]);
+  expect(warnings()).toContain('the write remains');
 });

@@ -26,7 +26,7 @@ export const features = {
   oneNaN: 4,
   /** A scan refuses every unknown property, and an undefined prefix or final bound. */
   strictScans: 4,
-  /** A write of `validate` to an object in memory is undone, and the object may be rebuilt before it is stored. */
+  /** A write of `validate` to an object in memory is undone. */
   undoneWrites: 4,
 } as const;
 

@@ -203,10 +203,7 @@ export class NodeCore {
   /** Undefined unless the state is an object in memory that can be encoded. */
   exportState(): ExportedState | undefined {
     const replica = this.#context.replica();
-    if (replica === undefined) return undefined;
-    this.#guard(() => machineOf(replica).repair())();
-    if (this.#failure !== undefined) throw this.#failure;
-    return machineOf(replica).export();
+    return replica && machineOf(replica).export();
   }
 
   metrics(): NodeMetrics {
@@ -271,7 +268,7 @@ export class NodeCore {
       store: stateStore,
       prefix,
       hasher,
-      program: programOf(machine, log, this.#context.now),
+      program: programOf(machine, log),
       now: this.#context.now,
       members: () => this.#context.replica()?.members ?? [],
       takeCalls: (sessionId, sequence) => this.#session.takeCalls(sessionId, sequence),
@@ -396,12 +393,8 @@ export class NodeCore {
   }
 }
 
-export function programOf(
-  machine: AnyMachine,
-  log: HostPorts['log'],
-  now?: () => number,
-): MachineOptions['program'] {
-  return 'initial' in machine ? new MemoryProgram(machine, log, now) : mapProgram(machine);
+export function programOf(machine: AnyMachine, log: HostPorts['log']): MachineOptions['program'] {
+  return 'initial' in machine ? new MemoryProgram(machine, log) : mapProgram(machine);
 }
 
 function brokenError(id: string, reason: string): RaftError {

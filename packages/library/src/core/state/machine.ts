@@ -74,7 +74,7 @@ export class LibraryMachine implements GroupMachine {
     this.#record = storedRecord(options.store, options.prefix);
     this.history = new DigestHistory(this.#record?.index ?? 0, this.#record?.digestLow ?? 0);
     const { program, now = () => 0 } = options;
-    this.#guard = program.memory && new WriteGuard(program.memory, now, () => this.#loadProgram(false));
+    this.#guard = program.memory && new WriteGuard(program.memory, now);
   }
 
   /** Every change of the members follows an entry, so they are the founders until then. */
@@ -149,7 +149,7 @@ export class LibraryMachine implements GroupMachine {
 
   durable(): void {}
 
-  /** Runs a query on the applied state. Throws only for a fault of the storage, or if the state cannot be rebuilt. */
+  /** Runs a query on the applied state. Throws only for a fault of the storage. */
   query(query: (state: unknown) => unknown): Settled {
     const { program } = this.#options;
     const run = (transaction: Transaction): unknown => {
@@ -165,15 +165,9 @@ export class LibraryMachine implements GroupMachine {
     return { isOk: false, cause: new UsageError(message) };
   }
 
-  /** Removes what unchecked queries and `validate` may have written. Throws if the state cannot be rebuilt. */
-  repair(isClosing = false): void {
-    this.#guard?.repair(this.versions, isClosing);
-  }
-
   /** Changes when later snapshots are due, so only a sole member may do it. */
   checkpoint(): void {
     if (!hasFeature(this.versions.format, 'checkpoints')) return;
-    this.repair(true);
     this.#guard?.forget();
     const transaction = this.#begin();
     this.#options.program.checkpoint?.(transaction);
@@ -183,7 +177,6 @@ export class LibraryMachine implements GroupMachine {
   /** Lets the next `load` check its replay up to here. It affects no command and no digest, so any node may do it. */
   storeHash(occasion: HashOccasion = 'running'): void {
     if (!hasFeature(this.versions.format, 'replayChecks')) return;
-    this.repair(occasion !== 'running');
     const transaction = this.#begin();
     this.#options.program.storeHash?.(transaction, this.history.lastIndex, occasion);
     transaction.commit(new Writer());
@@ -227,7 +220,6 @@ export class LibraryMachine implements GroupMachine {
     const former = this.versions;
     if (!isAbove(versions, former)) return;
     this.#checkSupport(versions);
-    this.repair();
     this.#guard?.forget();
     const transaction = this.#begin(versions);
     const raised = this.#attempt(transaction, () => this.#options.program.raise?.(transaction, former));
@@ -268,7 +260,6 @@ export class LibraryMachine implements GroupMachine {
     let command: unknown;
     const verdict = this.#validate(transaction, encoded, context);
     const isValid = verdict.isOk;
-    if (isValid && program.isSnapshotDue?.(encoded)) this.repair();
     if (isValid) this.#guard?.forget();
     const attempt = this.#attempt(transaction, () => {
       if (!verdict.isOk) throw verdict.cause;

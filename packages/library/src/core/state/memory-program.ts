@@ -74,12 +74,10 @@ export class MemoryProgram implements Program, GuardedState {
   readonly detach: Program['detach'] = copyData;
   readonly memory: GuardedState = this;
   readonly #log: LogSink;
-  readonly #now: () => number;
   #state: unknown;
   #snapshotBytes = 0;
   #journalLength = 0;
   #journalBytes = 0;
-  #journalMs = 0;
   /** Empty in format 1. The journal has changes only if the snapshot of a raise has failed. */
   #versionChanges: readonly VersionChange[] = [];
   /** The hash of the restored snapshot, if `restore` changes its data. */
@@ -87,10 +85,9 @@ export class MemoryProgram implements Program, GuardedState {
   #hasChangedData = false;
   #snapshotFailure = 'the event memory-snapshot-failed has the reason';
 
-  constructor(machine: Machine, log: LogSink, now: () => number = () => 0) {
+  constructor(machine: Machine, log: LogSink) {
     this.machine = machine;
     this.#log = log;
-    this.#now = now;
   }
 
   get warning(): string | undefined {
@@ -106,14 +103,6 @@ export class MemoryProgram implements Program, GuardedState {
 
   get snapshotBytes(): number {
     return this.#snapshotBytes;
-  }
-
-  get journalMs(): number {
-    return this.#journalMs;
-  }
-
-  get isRestorable(): boolean {
-    return this.#inexactHash === undefined;
   }
 
   load(transaction: Transaction, isChecked: boolean): void {
@@ -132,7 +121,7 @@ export class MemoryProgram implements Program, GuardedState {
     for (const { value } of transaction.scan({ prefix: JOURNAL })) {
       const { command, index, timeMs } = journalRecord.decode(value);
       const context = contextOf(this.machine, index, timeMs, this.#versionAt(this.#journalLength));
-      this.#applyTimed(decodeValue(command), context);
+      this.machine.apply(this.#state, decodeValue(command), context);
       this.#count(command);
       this.#checkReplay(transaction, expected);
     }
@@ -150,8 +139,8 @@ export class MemoryProgram implements Program, GuardedState {
 
   apply(transaction: Transaction, command: unknown, context: ApplyContext, encoded: Uint8Array): unknown {
     const { index, timeMs } = context;
-    const result = synchronous('apply', this.#applyTimed(command, context));
-    if (this.isSnapshotDue(encoded)) {
+    const result = synchronous('apply', this.machine.apply(this.#state, command, context));
+    if (this.#isSnapshotDue(encoded)) {
       try {
         this.#writeSnapshot(transaction, this.#state);
         return result;
@@ -228,18 +217,22 @@ export class MemoryProgram implements Program, GuardedState {
     return this.#encode(this.#state, versions);
   }
 
+  revert(snapshot: Uint8Array, versions: Versions): boolean {
+    try {
+      const restored = this.#decode(snapshot, versions.applyVersion);
+      if (dataHash(this.#encode(restored, versions)) !== dataHash(snapshot)) return false;
+      this.#state = restored;
+      return true;
+    } catch {
+      return false;
+    }
+  }
+
   /** Whether the command takes the journal to the size of the snapshot or, after failed attempts, to the next doubling. */
-  isSnapshotDue(command: Uint8Array): boolean {
+  #isSnapshotDue(command: Uint8Array): boolean {
     let dueBytes = Math.max(this.#snapshotBytes, 1);
     while (dueBytes <= this.#journalBytes) dueBytes *= 2;
     return this.#journalBytes + command.length + COMMAND_OVERHEAD_BYTES >= dueBytes;
-  }
-
-  #applyTimed(command: unknown, context: ApplyContext): unknown {
-    const startMs = this.#now();
-    const result = this.machine.apply(this.#state, command, context);
-    this.#journalMs += this.#now() - startMs;
-    return result;
   }
 
   /** The stored snapshot and hash may cover a NaN with other bytes, which a restart would take for changed data. */
@@ -377,7 +370,6 @@ export class MemoryProgram implements Program, GuardedState {
     this.#snapshotBytes = snapshotBytes;
     this.#journalLength = 0;
     this.#journalBytes = 0;
-    this.#journalMs = 0;
   }
 
   #count(command: Uint8Array): void {

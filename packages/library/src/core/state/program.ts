@@ -22,8 +22,6 @@ export interface Program {
   readonly warning?: string | undefined;
   /** Absent for a map, which refuses writes by itself. */
   readonly memory?: GuardedState;
-  /** Whether the encoded command would store a snapshot. */
-  isSnapshotDue?(command: Uint8Array): boolean;
   /**
    * Rebuilds what is held in memory from the stored state: after opening, and after `apply` has thrown. If `isChecked`,
    * it throws unless the result agrees with the stored hash.

@@ -1,16 +1,15 @@
 import { compareBytes } from '@flotilla/base';
 import { hasFeature } from '../features.ts';
 import type { Versions } from '../formats.ts';
-import { ADVISED_SNAPSHOT_BYTES, HASHED_BYTES_PER_MS } from '../limits.ts';
+import { HASHED_BYTES_PER_MS } from '../limits.ts';
 
-/** The checks may exceed the rate of hashing by this much. */
-const BURST_BYTES = 4 * 1_048_576;
+/** The first call of each function costs two snapshots, which block the node for too long above this size. */
+const CHECKED_BYTES_MAX = 2 * 1_048_576;
+const ALLOWANCE_BYTES = 1_048_576;
 /** Added to the size of each snapshot, which bounds their number. */
 const OVERHEAD_BYTES = 256;
-const WRITERS_MAX = 64;
-/** A running node repeats commands that took up to this long, plus 100 ms per MB, which is about the cost of a snapshot. */
-const REPLAY_MS = 50;
-const REPLAY_BYTES_PER_MS = 10_000;
+/** All further functions share one allowance. */
+const FUNCTIONS_MAX = 256;
 
 export const AVOID_WRITES = 'work on a copy, as with toSorted instead of sort, or change it in apply';
 
@@ -18,41 +17,37 @@ export const AVOID_WRITES = 'work on a copy, as with toSorted instead of sort, o
 export interface GuardedState {
   /** The size of the stored snapshot. */
   readonly snapshotBytes: number;
-  /** The time that `apply` took for the commands since. */
-  readonly journalMs: number;
-  /** False while `restore` changes the data, so that a rebuild could lose some. */
-  readonly isRestorable: boolean;
   encode(versions: Versions): Uint8Array;
+  /** Continues with the restored snapshot, unless that has other data. Returns whether it does. */
+  revert(snapshot: Uint8Array, versions: Versions): boolean;
 }
 
-/**
- * Undoes the writes of queries and `validate` to an object in memory. It compares snapshots around as many calls as its
- * allowance covers. After any other call, it rebuilds the object before that is stored.
- */
+/** What the checks of one function may still encode, as of `atMs`. */
+interface Allowance {
+  bytes: number;
+  atMs: number;
+  hasWritten: boolean;
+}
+
+/** Undoes the writes of queries and `validate` to an object in memory, by comparing snapshots around a sample of calls. */
 export class WriteGuard {
   readonly #state: GuardedState;
   readonly #now: () => number;
-  readonly #rebuild: () => void;
-  /** The source texts of the functions that have written. */
-  readonly #writers = new Set<string>();
+  readonly #allowances = new Map<string, Allowance>();
   /** That of the object, until it may have changed. */
   #snapshot: Uint8Array | undefined;
-  #hasUncheckedCalls = false;
-  /** When the allowance will be whole again. */
-  #paidAtMs = Number.NEGATIVE_INFINITY;
   #warning: string | undefined;
 
-  constructor(state: GuardedState, now: () => number, rebuild: () => void) {
+  constructor(state: GuardedState, now: () => number) {
     this.#state = state;
     this.#now = now;
-    this.#rebuild = rebuild;
   }
 
   get warning(): string | undefined {
     return this.#warning;
   }
 
-  /** Must be called before a command, a raise or a rebuild changes the object. */
+  /** Must be called before a command, a raise or a load changes the object. */
   forget(): void {
     this.#snapshot = undefined;
   }
@@ -60,66 +55,53 @@ export class WriteGuard {
   /** `call` runs the application's function `source` once, and does not throw. */
   run<T>(
     what: 'a query' | 'validate',
-    source: unknown,
+    source: { readonly name: string },
     versions: Versions,
     call: () => T,
   ): { result: T; hasWritten: boolean } {
-    const isUndone = hasFeature(versions.format, 'undoneWrites');
-    if ((what === 'validate' && !isUndone) || !this.#isChecked(source)) {
+    const allowance = this.#allowanceOf(source);
+    const isSampled = allowance.bytes > 0 && this.#state.snapshotBytes <= CHECKED_BYTES_MAX;
+    const isUndone = what === 'a query' || hasFeature(versions.format, 'undoneWrites');
+    if (!isUndone || !(isSampled || allowance.hasWritten)) {
       this.forget();
-      this.#hasUncheckedCalls ||= isUndone;
       return { result: call(), hasWritten: false };
     }
-    const before = this.#snapshot ?? this.#takePaid(versions);
+    const before = this.#snapshot ?? this.#take(versions, allowance);
     const result = call();
-    this.#snapshot = this.#takePaid(versions);
+    this.#snapshot = this.#take(versions, allowance);
     const hasWritten = compareBytes(before, this.#snapshot) !== 0;
     if (hasWritten) {
-      if (this.#writers.size < WRITERS_MAX) this.#writers.add(String(source));
-      this.#warning = `${what} has changed the state, and each such write costs a rebuild: ${AVOID_WRITES}`;
-      this.#undo();
+      allowance.hasWritten = true;
+      this.forget();
+      const outcome = this.#state.revert(before, versions)
+        ? 'each such write costs a restore'
+        : 'the write remains, because snapshot and restore do not reproduce the former state';
+      this.#warning = `${what} has changed the state, and ${outcome}: ${AVOID_WRITES}`;
     }
     return { result, hasWritten };
   }
 
-  /** Must be called before the object is stored or hashed. A node that closes can afford a long replay. */
-  repair(versions: Versions, isClosing: boolean): void {
-    const { snapshotBytes, journalMs, isRestorable } = this.#state;
-    if (!this.#hasUncheckedCalls || !isRestorable) return;
-    if (!isClosing && journalMs > REPLAY_MS + snapshotBytes / REPLAY_BYTES_PER_MS) return;
-    const before = this.#snapshot ?? this.#take(versions);
-    this.#undo();
-    if (compareBytes(before, this.#take(versions)) === 0) return;
-    this.#warning ??=
-      'a query or validate has changed the state, or apply is not deterministic. The node has rebuilt the state ' +
-      `from its commands, but earlier results may have been wrong: ${AVOID_WRITES}`;
+  /** A closure is often created anew for each call, so its text identifies it. Bound functions differ only in name. */
+  #allowanceOf(source: { readonly name: string }): Allowance {
+    const allowances = this.#allowances;
+    const nowMs = this.#now();
+    const text = source.name + Function.prototype.toString.call(source);
+    const key = allowances.size < FUNCTIONS_MAX || allowances.has(text) ? text : '';
+    const allowance = allowances.getOrInsert(key, { bytes: ALLOWANCE_BYTES, atMs: nowMs, hasWritten: false });
+    const earned = ((nowMs - allowance.atMs) * HASHED_BYTES_PER_MS) / allowances.size;
+    allowance.bytes = Math.min(allowance.bytes + earned, ALLOWANCE_BYTES);
+    allowance.atMs = nowMs;
+    return allowance;
   }
 
-  #isChecked(source: unknown): boolean {
-    if (!this.#state.isRestorable) return false;
-    if (this.#writers.size > 0 && this.#writers.has(String(source))) return true;
-    const owedBytes = (this.#paidAtMs - this.#now()) * HASHED_BYTES_PER_MS;
-    return owedBytes < BURST_BYTES && this.#state.snapshotBytes <= ADVISED_SNAPSHOT_BYTES;
-  }
-
-  #undo(): void {
-    this.#hasUncheckedCalls = false;
-    this.#rebuild();
-  }
-
-  #takePaid(versions: Versions): Uint8Array {
-    const snapshot = this.#take(versions);
-    const bytes = Math.max(snapshot.length, this.#state.snapshotBytes) + OVERHEAD_BYTES;
-    this.#paidAtMs = Math.max(this.#paidAtMs, this.#now()) + bytes / HASHED_BYTES_PER_MS;
-    return snapshot;
-  }
-
-  /** A node whose snapshots fail reports that elsewhere, and still answers. */
-  #take(versions: Versions): Uint8Array {
+  #take(versions: Versions, allowance: Allowance): Uint8Array {
+    let snapshot: Uint8Array = new Uint8Array();
     try {
-      return this.#state.encode(versions);
+      snapshot = this.#state.encode(versions);
     } catch {
-      return new Uint8Array();
+      // A node whose snapshots fail reports that elsewhere, and still answers.
     }
+    allowance.bytes -= Math.max(snapshot.length, this.#state.snapshotBytes) + OVERHEAD_BYTES;
+    return snapshot;
   }
 }
