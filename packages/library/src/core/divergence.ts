@@ -7,7 +7,8 @@ import type { DigestHistory } from './state/digest-history.ts';
 
 /** The reason of a replica that was stopped for divergence begins with this. */
 export const DIVERGED = 'the state of this node differs';
-const CAUSES = 'apply is not deterministic, or the nodes run different versions of it';
+const CAUSES =
+  'apply is not deterministic, the nodes run different versions of it, or a query or validate has changed the state';
 const CHOOSE_STATE =
   'Correct it and start all nodes. If they still differ, compare them by stale reads and choose one. Call removeMember ' +
   'on it for each other member, first for those that are down or empty. Do not stop a node or empty its directory ' +
