@@ -28,6 +28,16 @@ export function storedKey(database: number, key: string): string {
   );
 }
 
+/** The keys of native locks and elections, in any namespace, and the receipts of request IDs. Only database 0 has them. */
+const RESERVED = /flotilla\/(?:lock|election)\/|^flotilla\/request\//;
+
+export function checkWritable(stored: string): void {
+  if (RESERVED.test(stored) && !stored.startsWith(ROOT))
+    throw new ReplyError(
+      'ERR a key belongs to a native lock, election or request ID: change it with a native client',
+    );
+}
+
 export function visibleKey(database: number, stored: string): string {
   const prefix = `${ROOT}${database}/`;
   return stored.startsWith(prefix) ? stored.slice(prefix.length) : stored;

@@ -37,6 +37,22 @@ test('a flush never deletes the keys of native clients', () =>
     expect(await Array.fromAsync(db.keys(), ({ key }) => key)).toEqual(['orders/1']);
   }));
 
+test('no command writes a native lock, election or receipt', () =>
+  start().drive(async (cluster) => {
+    const db = await cluster.connect();
+    const gateway = new GatewayFixture(db);
+    const refused = expect.stringMatching(/^-ERR a key belongs to a native lock/);
+    const many = Array.from({ length: 10_001 }, (_, at) => at).join(' ');
+    for (const key of ['flotilla/lock/a', 'app/flotilla/election/a', 'flotilla/request/a']) {
+      const { version } = await db.put(key, 'x');
+      const writes = [`DEL k ${key}`, `DEL ${many} ${key}`, `SET ${key} y`, `EXPIRE ${key} 1`];
+      expect(await gateway.send(writes.join('; '))).toEqual(writes.map(() => refused));
+      const others = await gateway.send(`EXISTS ${key}; SELECT 1; SET ${key} y; SELECT 0`);
+      expect(others).toEqual([1, '+OK', '+OK', '+OK']);
+      expect((await db.get(key))?.version).toBe(version);
+    }
+  }));
+
 test('WATCH notices that an absent key has existed in between', () =>
   start().drive(async (cluster) => {
     const gateway = new GatewayFixture(await cluster.connect());

@@ -1,4 +1,4 @@
-import { storedKey } from '../databases.ts';
+import { checkWritable, storedKey } from '../databases.ts';
 import {
   Access,
   type InSteps,
@@ -69,6 +69,7 @@ export function stepwiseForm(command: Command, args: Args): Command | undefined 
   if (inSteps === undefined || !hasTooManyKeys(args)) return undefined;
   const run = ({ db, database }: Session): Promise<Reply> => {
     const keys = args.map((key) => storedKey(database, key));
+    keys.forEach(checkWritable);
     return inSteps(db, keys);
   };
   return { arity: command.arity, writes: true, run };
@@ -99,9 +100,11 @@ export function operationOf(command: KeyCommand, given: Args, database: number):
     keys.push(key);
     return key;
   }) as readonly string[] as Args;
+  const access = typeof command.access === 'number' ? command.access : command.access(args);
+  if ((access & Access.write) !== 0) keys.forEach(checkWritable);
   return {
     keys: distinctKeys(keys),
-    access: typeof command.access === 'number' ? command.access : command.access(args),
+    access,
     inSteps: command.inSteps,
     apply(data) {
       try {
