@@ -51,7 +51,7 @@ export async function keyvAndLevel({ db, deployment, random }: Context): Promise
   for (const lines of [parts, [reference]]) {
     await level.clear();
     writeFileSync(deployment.pathOf(DUMP), lines.join('\n'));
-    await deployment.flotilla('load', DUMP, '--allow-partial');
+    await deployment.flotilla('load', DUMP, '--allow-partial', '--keep-request-ids');
   }
   assert.ok((await level.get('key')) === large, 'a loaded large value has changed');
   await db.deleteRange({ prefix });

@@ -45,7 +45,7 @@ export async function prefixHistory({ deployment, db, random, scale }: Context):
       text,
     );
   const at = changes.find(({ deletes }) => deletes > 0)?.at ?? '';
-  await deployment.flotilla('restore', ...ARCHIVE, '--prefix', prefix, '--at', at);
+  await deployment.flotilla('restore', ...ARCHIVE, '--prefix', prefix, '--at', at, '--keep-request-ids');
   await checkRecords(db, prefix, records);
   await db.deleteRange({ prefix });
 }

@@ -49,7 +49,7 @@ export async function restorePoints({ deployment, db, random, scale }: Context):
   const rotations = await rotateKey(deployment);
   await deployment.flotilla('backup', 'prune', ...ARCHIVE, '--keep-for', '5m');
   await assert.rejects(deployment.flotilla('restore', ...ARCHIVE, '--prefix', PREFIX), /needs a time/);
-  await deployment.flotilla('restore', ...ARCHIVE, '--prefix', PREFIX, '--at', time);
+  await deployment.flotilla('restore', ...ARCHIVE, '--prefix', PREFIX, '--at', time, '--keep-request-ids');
   await checkRecords(db, PREFIX, records);
   await db.deleteRange({ prefix: PREFIX });
   assert(timesOf(archiver, 'created').length <= BACKUPS_MAX + rotations, 'the archiver has lost its journal');

@@ -7,6 +7,8 @@ const PREFIX = 'soak/restored/';
 const KEY_FILE = 'certs/backup-encryption.key';
 const SOURCE = ['encrypted-backups', '--encryption-key', KEY_FILE];
 const DUMP = 'restored.jsonl';
+/** Other activities use request IDs meanwhile. */
+const KEEP = '--keep-request-ids';
 
 /** Deletes and changes the keys of a prefix, and brings them back from an encrypted backup in each way. */
 export async function restoredPrefix(
@@ -30,7 +32,7 @@ export async function restoredPrefix(
   await db.deleteRange({ prefix: PREFIX });
   const watch = db.watch({ prefix: PREFIX, signal });
   await watch.ready;
-  await deployment.flotilla('restore', ...SOURCE, '--prefix', PREFIX);
+  await deployment.flotilla('restore', ...SOURCE, '--prefix', PREFIX, KEEP);
   const unseen = new Set(records.keys());
   for await (const { key, type } of watch) {
     assert(type === 'put' && unseen.delete(key), `an unexpected ${type} of ${key}`);
@@ -45,10 +47,10 @@ export async function restoredPrefix(
     deployment.pathOf(DUMP),
     await deployment.flotilla('dump', PREFIX, '--from-backup', ...SOURCE),
   );
-  assert.match(await deployment.flotilla('load', DUMP, '--plan'), /overwriting 1 key/);
-  await deployment.flotilla('load', DUMP, '--if-absent');
+  assert.match(await deployment.flotilla('load', DUMP, '--plan', KEEP), /overwriting 1 key/);
+  await deployment.flotilla('load', DUMP, '--if-absent', KEEP);
   assert.equal((await db.get(changed))?.text(), 'newer');
-  const flags = ['--prefix', PREFIX, '--overwrite', '--delete-extra'];
+  const flags = ['--prefix', PREFIX, '--overwrite', '--delete-extra', KEEP];
   assert.match(await deployment.flotilla('restore', ...SOURCE, ...flags), /created 0 keys/);
   await checkRecords(db, PREFIX, records);
   await db.deleteRange({ prefix: PREFIX });

@@ -14,7 +14,7 @@ export async function restoredQueue({ deployment, db }: Context): Promise<void> 
   await db.deleteRange({ prefix: NAMESPACE });
 
   const restore = (prefix: string): Promise<string> =>
-    deployment.flotilla('restore', DEST, '--prefix', prefix);
+    deployment.flotilla('restore', DEST, '--prefix', prefix, '--keep-request-ids');
   assert.match(await restore(NAMESPACE), /created 1 key .*skipped 1 queue/);
   assert.equal((await shop.queue('mail').stats()).due, 0);
   await restore(`${NAMESPACE}queue/{mail}/`);

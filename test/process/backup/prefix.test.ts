@@ -216,7 +216,12 @@ test('dump --from-backup is sorted, and load plans it and adds its absent keys',
   const dest = await backUp({ 'p/c': '3', 'p/a': '1', 'p/b': '2', q: '5' });
   const { out } = await call(['dump', 'p/', '--from-backup', dest]);
   expect(out.split('\n').map((line) => JSON.parse(line))).toEqual([
-    { key: 'p/a', value: '1', dump: 'first', dumpOf: { prefixHex: '702f', requests: [] } },
+    {
+      key: 'p/a',
+      value: '1',
+      dump: 'first',
+      dumpOf: { prefixHex: '702f', cluster: db.clusterId, requests: { own: '0', all: '0' } },
+    },
     { key: 'p/b', value: '2' },
     { key: 'p/c', value: '3' },
     { key: 'p/d', value: '4', expiresAt, dump: 'last of 4' },
@@ -396,21 +401,21 @@ describe('request IDs', () => {
     const restore = `restore ${dest} --prefix`;
     const differ = (text: string) => ({ code: 1, err: expect.stringContaining(`request IDs of ${text}`) });
     expect(await run(`${restore} p/ --to-prefix q/`)).toMatchObject(differ('"q/"'));
-    expect(await run(`${restore} p/total --to-prefix r/total`)).toMatchObject(differ('"r/"'));
+    await events(`${restore} p/total --to-prefix r/total`);
     expect(await db.count({ prefix: 'flotilla/request/' })).toBe(1);
     await db.delete('p/total');
     await events(`${restore} p/total`);
     await pay('p/', '2');
     await db.deleteRange({ prefix: 'p/' });
-    expect(await run(`${restore} p/`)).toMatchObject(differ('"p/"'));
+    expect((await run(`${restore} p/`)).err).toMatch(/--keep-request-ids.*--reset-request-ids discards/);
     const reset = '--overwrite --delete-extra --reset-request-ids';
-    const part = await run(`${restore} p/total ${reset}`);
-    expect([part.code, part.err]).toEqual([1, expect.stringContaining('copy the whole prefix "p/"')]);
+    const part = { code: 1, err: expect.stringMatching(/keys of "p\/total".*stay lost$/) };
+    expect(await run(`${restore} p/total`)).toMatchObject(part);
     expect(await contents('p/')).toEqual({});
     await events(`${restore} p/ ${reset}`);
     expect([await pay('p/', '2'), await contents('p/')]).toEqual([true, { 'p/total': '2' }]);
     const { out } = await call(['dump', 'p/total', '--from-backup', dest]);
-    expect(await run('load -', out)).toMatchObject(differ('"p/"'));
+    expect((await run('load -', out)).err).toContain('keys of "p/total"');
   });
 
   test.each([
@@ -421,8 +426,8 @@ describe('request IDs', () => {
     const plain = `restore ${await backUp({})} --prefix p/`;
     const line = `${plain} --overwrite --delete-extra`;
     await db.settle('p/cancelled');
-    await pay('other/', '2');
     await events(line);
+    await pay('other/', '2');
     await pay('p/', '2');
     for (const refused of [plain, line, `${line} --plan`, `${plain} --overwrite`])
       expect(await run(refused)).toMatchObject({

@@ -183,7 +183,7 @@ describe('many keys', () => {
         key: 'dump/text',
         value: 'two\nlines "quoted"',
         dump: 'first',
-        dumpOf: { prefixHex: '64756d702f', requests: [] },
+        dumpOf: { prefixHex: '64756d702f', cluster: expect.any(String), requests: { own: '0', all: '0' } },
       },
       { keyHex: '64756d702fff', valueHex: '00ff', dump: 'last of 2' },
     ]);

@@ -268,7 +268,8 @@ async function expectRunbookRestoresKeys(): Promise<void> {
   expect((await call([...asShop, '--to-prefix', 'other/', '--json'])).err).toContain(
     'FLOTILLA_PERMISSION_DENIED',
   );
-  expect(await call(asShop)).toMatchObject({ code: 0 });
+  expect((await call(asShop)).err).toContain('which this user may not all read');
+  expect(await call([...asShop, '--keep-request-ids'])).toMatchObject({ code: 0 });
   expect(await contents()).toEqual(['a=tea', 'b=rice']);
 }
 

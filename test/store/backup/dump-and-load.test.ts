@@ -133,7 +133,9 @@ test.each(['k/', 'k/total', ''])(
         for (const flags of [[], ['--if-absent'], ['--plan']])
           expect(await run(cluster, ['load', '-', ...flags], out)).toMatchObject({
             code: 1,
-            err: expect.stringMatching(/differ in the request IDs.*--keep-request-ids\. Nothing was/),
+            err: expect.stringMatching(
+              /differ in the request IDs.*--keep-request-ids.*stay lost.*Nothing was/,
+            ),
           });
       expect([(await root.get('a'))?.version, (await db.get('total'))?.text()]).toEqual([version, '2']);
       expect(await run(cluster, ['load', '-', '--keep-request-ids'], dumps[1])).toMatchObject({ code: 0 });
@@ -154,23 +156,31 @@ test('a copy needs a choice if it would part keys from their request IDs', () =>
       const { out } = await run(cluster, ['dump', prefix]);
       return (await run(cluster, ['load', '-', '--if-absent', '--prefix', to], out)).err;
     };
-    expect(await copy('k/total', 'new/')).toContain('copy the whole prefix "k/"');
     for (const to of ['used/', 'cancelled/']) expect(await copy('k/', to)).toContain(`IDs of "${to}k/"`);
-    expect([await copy('k/', 'new/'), await copy('k/total', 'new/')]).toEqual(['', '']);
+    expect([await copy('k/', 'new/'), await copy('k/total', 'part/')]).toEqual(['', '']);
   }));
 
-test('request IDs of other prefixes hinder no load, and hide none that follow them', () =>
+test.each(['bare', 'shop/payment/2'])('the later ID %s needs a choice unless the target is unused', (id) =>
   start().drive(async (cluster) => {
     const db = await cluster.connect();
-    await db.put('app/k/total', '0');
-    const { out } = await run(cluster, ['dump', 'app/k/']);
-    await db.putMany(
-      Array.from({ length: 1_001 }, (_, at) => [`flotilla/request/app/a/${at}`, 'applied'] as const),
-    );
-    await pay(db, 'bare');
-    expect(await run(cluster, ['load', '-'], out)).toMatchObject({ code: 0 });
-    await pay(db.namespace('app/k/'), '1');
-    expect((await run(cluster, ['load', '-'], out)).err).toContain('IDs of "app/k/"');
-    expect((await run(cluster, ['dump', 'app/k/'])).out.match(/"key"/g)).toHaveLength(2);
-    expect(await run(cluster, ['load', '-'], '{"key":"app/k/total","value":"0"}')).toMatchObject({ code: 0 });
-  }));
+    await db.put('shop/account/ada', '0');
+    await pay(db.namespace('shop/account/'), '1');
+    const { out } = await run(cluster, ['dump', 'shop/account/']);
+    const load = async (input: string, ...flags: string[]) =>
+      (await run(cluster, ['load', '-', ...flags], input)).err;
+    for (const _ of ['first', 'repeated']) expect(await load(out, '--prefix', 'copy/')).toBe('');
+    await db.deleteRange({ prefix: 'flotilla/request/copy/' });
+    expect(await load(out)).toBe('');
+    await pay(db, id);
+    const refusal = /any request can have changed.*--keep-request-ids/;
+    expect(await load(out, '--prefix', 'shop/import/')).toBe('');
+    expect(await load(out, '--prefix', 'shop/import/')).toMatch(refusal);
+    expect(await load(out, '--prefix', 'shop/import/', '--if-absent')).toBe('');
+    expect(await load(out)).toMatch(refusal);
+    await db.deleteRange({ prefix: 'shop/account/' });
+    expect(await load(out, '--if-absent')).toMatch(refusal);
+    expect(await db.count({ prefix: 'shop/account/' })).toBe(0);
+    expect(await load(out.replace(/"cluster":"[^"]*"/, '"cluster":"other"'))).toBe('');
+    expect(await load('{"key":"shop/account/ada","value":"1"}')).toBe('');
+  }),
+);

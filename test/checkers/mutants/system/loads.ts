@@ -109,14 +109,14 @@ const rows: readonly Row[] = [
     'a load writes nothing if the cluster has other request IDs',
     ['does not undo later requests'],
     dumps,
-    changeOf('cli/data/transfer/receipt-check.ts')('level === -1 || copy.resets', 'level <= 0'),
+    changeOf('cli/data/transfer/receipt-check.ts')('(live.hasOwn || hasKeys)', 'to.length < 0'),
   ],
   [
-    'load-ignores-enclosing-requests',
-    'a load compares the request IDs of the enclosing prefixes',
-    ['part keys from their request IDs'],
+    'load-ignores-other-requests',
+    'a load compares the request IDs outside its prefix',
+    ['needs a choice unless the target is unused'],
     dumps,
-    changeOf('cli/data/transfer/receipt-check.ts')('if (level > 0)', 'if (level < -1)'),
+    changeOf('cli/data/transfer/receipt-check.ts')('!putsBack && ', ''),
   ],
 ];
 

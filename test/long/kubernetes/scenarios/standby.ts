@@ -41,7 +41,7 @@ export async function standby(primary: Workspace): Promise<void> {
   const site = await installStandby(primary);
   await writeRecords(primary, 'orders');
   const digest = (workspace: Workspace): Promise<string> =>
-    flotilla(workspace, 'dump orders/ | sort | sha256sum');
+    flotilla(workspace, `dump orders/ | sed 's/,"dumpOf":.*//' | sort | sha256sum`);
   const before = await digest(primary);
 
   await primary.follow('Demoting in a pod');

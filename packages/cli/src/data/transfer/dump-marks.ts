@@ -1,4 +1,5 @@
 import { type Fields, isObject } from './fields.ts';
+import type { RequestDigests } from './receipt-summary.ts';
 
 /**
  * What a dump says about itself. These are fields of its first and last records, so that every line remains a record for
@@ -15,8 +16,8 @@ export interface SourceCluster {
 
 interface DumpedPrefix {
   readonly prefixHex: string;
-  /** The digests of its `ReceiptSummary`. */
-  readonly requests: readonly string[];
+  readonly cluster: string;
+  readonly requests: RequestDigests;
 }
 
 export interface DumpMarks {
@@ -45,8 +46,10 @@ function isMark(name: string, value: unknown): boolean {
       isObject(value) &&
       typeof value.prefixHex === 'string' &&
       /^(?:[\da-f]{2})*$/.test(value.prefixHex) &&
-      Array.isArray(value.requests) &&
-      value.requests.every((digest) => typeof digest === 'string')
+      typeof value.cluster === 'string' &&
+      isObject(value.requests) &&
+      typeof value.requests.own === 'string' &&
+      typeof value.requests.all === 'string'
     );
   return (
     name === SOURCE_FIELD &&

@@ -74,7 +74,7 @@ export const loadFlags = {
   skipQueues: ['--skip-queues', 'reset keys but not the work queues; completed jobs lose their effects'],
   keepRequestIds: [
     '--keep-request-ids',
-    'continue although the request IDs differ; requests can lose their effects',
+    'do not repeat later requests; their changes to these keys stay lost',
   ],
   format: ['--format <name>', 'the format, or the program that wrote the file', { choices: FORMATS }],
   encoding: [

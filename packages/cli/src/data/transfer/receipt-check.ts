@@ -1,56 +1,53 @@
+import { equalBytes } from '@flotilla/base';
 import type { Db } from '@flotilla/client';
+import { RECEIPT_PREFIX } from '@flotilla/wire/internal/placed-ranges';
 import { CommandFailure } from '../../framework/failure.ts';
 import { printable } from '../../framework/text/bytes.ts';
-import { levelsOf, ReceiptSummary } from './receipt-summary.ts';
+import { ReceiptSummary, type RequestDigests } from './receipt-summary.ts';
+import { isReceipt } from './receipts.ts';
 
 /**
  * The rule that `load` and `restore --prefix` apply before their first write. A receipt does not name the keys of its request, so
- * if source and target differ in the requests that can concern the prefix, only the operator can decide.
+ * any request that the source lacks can have changed any key, and only the operator can decide.
  */
 
-export interface Copy {
+interface Copy {
   readonly from: Uint8Array;
   readonly to: Uint8Array;
-  /** Those of the source's `ReceiptSummary`. */
-  readonly digests: readonly string[];
-  /** Whether the command replaces the keys and the receipts of `to`. */
-  readonly resets: boolean;
-  /** How to make the keys and the receipts of the prefix match. */
+  /** The ID of the source's cluster. */
+  readonly cluster: string;
+  readonly requests: RequestDigests;
+  /** Whether the command overwrites or deletes existing keys. */
+  readonly replaces: boolean;
+  /** The other choice, if the IDs that start with the prefix differ. */
   readonly advice: string;
 }
 
-function refusal(prefix: Uint8Array, advice: string, effect: string): CommandFailure {
-  return new CommandFailure(
-    `the source and the cluster differ in the request IDs of "${printable(prefix, false)}", so the keys could disagree with them. ` +
-      `${advice}To continue an interrupted run, or to accept that ${effect}, add --keep-request-ids`,
-  );
-}
+const KEEP =
+  'To continue, add --keep-request-ids: requests that only one side has applied are then not repeated, so any of their changes that these keys lack stay lost';
 
 export async function checkReceipts(database: Db, copy: Copy, signal: AbortSignal): Promise<void> {
-  const { from, to, digests } = copy;
+  const { from, to, requests } = copy;
+  if (isReceipt(to)) return;
   const live = new ReceiptSummary(to);
-  await live.read(await live.readableScope(database, { signal }), (range) =>
-    database.scan({ ...range, signal }),
-  );
-  const liveDigests = live.digests;
-  const level = (digests.length > liveDigests.length ? digests : liveDigests).findLastIndex(
-    (_, at) => (digests[at] ?? '') !== (liveDigests[at] ?? ''),
-  );
-  if (level > 0) {
-    // The receipts of an enclosing prefix are never written, because their requests can have changed other keys too.
-    const source = levelsOf(from)[level];
-    throw refusal(
-      levelsOf(to)[level] ?? source ?? to,
-      source ? `To include those IDs, copy the whole prefix "${printable(source, false)}". ` : '',
-      'a request can be applied twice, or count as applied without its effects',
-    );
-  }
-  if (level === -1 || copy.resets) return;
+  const scope = await live.readableScope(database, { signal });
+  await live.read(scope, (range) => database.scan({ ...range, signal }));
+  const hasKeys = (await database.count({ prefix: to, limit: 1, signal })) > 0;
+  const name = `"${printable(to, false)}"`;
   // An unused prefix receives the keys together with their receipts.
-  if (live.hasOwn || (await database.count({ prefix: to, limit: 1, signal })) > 0)
-    throw refusal(
-      to,
-      `${copy.advice}. `,
-      'requests count as applied although the keys may lack their effects',
+  if (live.digests.own !== requests.own && (live.hasOwn || hasKeys))
+    throw new CommandFailure(
+      `the source and the cluster differ in the request IDs of ${name}. ${KEEP}. ${copy.advice}`,
+    );
+  const putsBack = copy.cluster === database.clusterId && equalBytes(from, to);
+  if (!putsBack && !(copy.replaces && hasKeys)) return;
+  if (scope !== RECEIPT_PREFIX)
+    throw new CommandFailure(
+      `the source and the cluster may differ in the request IDs, which this user may not all read. ${KEEP}`,
+    );
+  // After a copy to another prefix, the IDs of the source are the others.
+  if (live.others !== '0' && ![live.digests.all, live.others].includes(requests.all))
+    throw new CommandFailure(
+      `the source and the cluster differ in the request IDs, and any request can have changed keys of ${name}. ${KEEP}`,
     );
 }

@@ -1,114 +1,83 @@
 import { hash } from 'node:crypto';
-import { concatBytes, equalBytes, prefixEnd, startsWithBytes, utf8Encode } from '@flotilla/base';
-import {
-  type Db,
-  type KeyRecord,
-  PermissionDeniedError,
-  type RangeOptions,
-  type ReadOptions,
-} from '@flotilla/client';
+import { concatBytes, equalBytes, startsWithBytes, utf8Encode } from '@flotilla/base';
+import { type Db, type KeyRecord, PermissionDeniedError, type ReadOptions } from '@flotilla/client';
 import { CANCELLED_RECEIPT } from '@flotilla/wire';
 import { RECEIPT_PREFIX } from '@flotilla/wire/internal/placed-ranges';
 import { isReceipt, receiptsOf } from './receipts.ts';
 
-/**
- * Summarizes the requests that can have written a prefix: those whose IDs start with it, and those whose IDs are directly under an
- * enclosing prefix, as `shop/7` is for `shop/account/`. A digest depends neither on the order of the receipts nor on the prefix.
- */
+/** Summarizes the applied requests of a cluster. A digest does not depend on the order of the receipts, and is "0" for none. */
 
-const SEPARATORS = utf8Encode('/:');
 const CANCELLED = utf8Encode(CANCELLED_RECEIPT);
-/** A scan starts again behind an unrelated prefix after this many of its receipts. */
-const SKIP_AFTER = 1_000;
 
-type Scan = (range: RangeOptions) => AsyncIterable<KeyRecord>;
+export interface RequestDigests {
+  /** Of the IDs that start with the prefix. It stays the same if they are renamed. */
+  readonly own: string;
+  readonly all: string;
+}
 
 /** A cancelled request has written nothing. */
 export function isCancelled(value: Uint8Array): boolean {
   return equalBytes(value, CANCELLED);
 }
 
-/** Returns a prefix, and then each shorter one that ends with a separator. */
-export function levelsOf(prefix: Uint8Array): Uint8Array[] {
-  const levels = [prefix];
-  for (let end = prefix.length - 1; end > 0; end--)
-    if (SEPARATORS.includes(prefix[end - 1] as number)) levels.push(prefix.subarray(0, end));
-  return levels;
+function digestOf(id: Uint8Array, value: Uint8Array): bigint {
+  return hash('sha256', concatBytes(id, Uint8Array.of(0), value), 'buffer').readBigUInt64BE();
 }
+
+const textOf = (sum: bigint): string => BigInt.asUintN(64, sum).toString(16);
 
 export class ReceiptSummary {
   /** Whether the prefix has a receipt of its own, even a cancelled one. */
   hasOwn = false;
-  readonly #levels: readonly Uint8Array[];
-  readonly #sums: bigint[];
+  readonly #prefix: Uint8Array;
+  readonly #sums = { own: 0n, all: 0n, others: 0n };
 
   constructor(prefix: Uint8Array) {
-    this.#levels = isReceipt(prefix) ? [] : levelsOf(prefix);
-    this.#sums = this.#levels.map(() => 0n);
+    this.#prefix = prefix;
   }
 
-  /** The prefix of all keys that it needs, or undefined if the prefix names receipts itself. */
-  get scope(): Uint8Array | undefined {
-    const outermost = this.#levels.at(-1);
-    return outermost && receiptsOf(outermost);
+  get digests(): RequestDigests {
+    return { own: textOf(this.#sums.own), all: textOf(this.#sums.all) };
   }
 
-  /** A digest for each of `levelsOf`. It is empty if no request was applied there, and omitted if also none further out. */
-  get digests(): string[] {
-    const used = this.#sums.slice(0, this.#sums.findLastIndex((sum) => sum !== 0n) + 1);
-    return used.map((sum) => (sum === 0n ? '' : sum.toString(16)));
+  /** The digest of the IDs that do not start with the prefix. */
+  get others(): string {
+    return textOf(this.#sums.others);
   }
 
-  /** Accepts any record. For the receipt of an unrelated prefix, it returns where the receipts of that prefix are. */
-  add(key: Uint8Array, value: Uint8Array): Uint8Array | undefined {
-    if (!isReceipt(key)) return undefined;
+  /** Accepts any record. */
+  add(key: Uint8Array, value: Uint8Array): void {
+    if (!isReceipt(key)) return;
     const id = key.subarray(RECEIPT_PREFIX.length);
-    const at = this.#levels.findIndex((each) => startsWithBytes(id, each));
-    const level = this.#levels[at];
-    if (level === undefined) return undefined;
-    const end = at === 0 ? -1 : id.indexOf(level.at(-1) as number, level.length);
-    if (end !== -1) return key.subarray(0, RECEIPT_PREFIX.length + end + 1);
-    this.hasOwn ||= at === 0;
-    if (isCancelled(value)) return undefined;
-    const digest = hash('sha256', concatBytes(id.subarray(level.length), Uint8Array.of(0), value), 'buffer');
-    this.#sums[at] = BigInt.asUintN(64, (this.#sums[at] as bigint) + digest.readBigUInt64BE());
-    return undefined;
+    const isOwn = startsWithBytes(id, this.#prefix);
+    this.hasOwn ||= isOwn;
+    if (isCancelled(value)) return;
+    const digest = digestOf(id, value);
+    this.#sums.all += digest;
+    if (isOwn) this.#sums.own += digestOf(id.subarray(this.#prefix.length), value);
+    else this.#sums.others += digest;
   }
 
-  /** Returns the largest part of `scope` that the user may read. */
+  /** Returns `RECEIPT_PREFIX` if the user may read all receipts, or else where those of the prefix are. */
   async readableScope(
     database: Db,
     read: ReadOptions & { signal: AbortSignal },
   ): Promise<Uint8Array | undefined> {
-    for (const prefix of this.#levels.toReversed().flatMap((level) => receiptsOf(level) ?? [])) {
-      try {
-        await Array.fromAsync(database.scan({ prefix, limit: 1, ...read }));
-        return prefix;
-      } catch (error) {
-        if (!(error instanceof PermissionDeniedError)) throw error;
-      }
+    try {
+      await Array.fromAsync(database.scan({ prefix: RECEIPT_PREFIX, limit: 1, ...read }));
+      return RECEIPT_PREFIX;
+    } catch (error) {
+      if (!(error instanceof PermissionDeniedError)) throw error;
+      return receiptsOf(this.#prefix);
     }
-    return undefined;
   }
 
   /** Adds the receipts within a scope. */
-  async read(scope: Uint8Array | undefined, scan: Scan): Promise<void> {
-    if (scope === undefined) return;
-    let from = await this.#readSome(scan({ prefix: scope }));
-    while (from !== undefined)
-      from = await this.#readSome(scan({ from, to: prefixEnd(scope) as Uint8Array }));
-  }
-
-  /** Returns where to continue if it has stopped early. */
-  async #readSome(records: AsyncIterable<KeyRecord>): Promise<Uint8Array | undefined> {
-    let last: Uint8Array | undefined;
-    let count = 0;
-    for await (const { keyBytes, value } of records) {
-      const unrelated = this.add(keyBytes, value);
-      if (unrelated === undefined) continue;
-      if (last === undefined || !equalBytes(unrelated, last)) [last, count] = [unrelated, 0];
-      if (++count === SKIP_AFTER) return prefixEnd(unrelated);
-    }
-    return undefined;
+  async read(
+    prefix: Uint8Array | undefined,
+    scan: (range: { prefix: Uint8Array }) => AsyncIterable<KeyRecord>,
+  ): Promise<void> {
+    if (prefix !== undefined)
+      for await (const { keyBytes, value } of scan({ prefix })) this.add(keyBytes, value);
   }
 }

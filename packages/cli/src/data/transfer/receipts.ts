@@ -19,7 +19,8 @@ export function withItsReceipts(
   prefix: Uint8Array,
   receipts: Uint8Array | undefined = receiptsOf(prefix),
 ): Uint8Array[] {
-  return receipts === undefined || startsWithBytes(receipts, prefix) ? [prefix] : [receipts, prefix];
+  if (receipts === undefined || startsWithBytes(receipts, prefix)) return [prefix];
+  return startsWithBytes(prefix, receipts) ? [receipts] : [receipts, prefix];
 }
 
 /** Replaces the start of a key, or that of a receipt's ID. */

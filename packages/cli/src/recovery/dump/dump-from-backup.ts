@@ -1,4 +1,5 @@
 import { startsWithBytes } from '@flotilla/base';
+import { RECEIPT_PREFIX } from '@flotilla/wire/internal/placed-ranges';
 import { IncompleteValues } from '../../data/transfer/large-values.ts';
 import { ReceiptSummary } from '../../data/transfer/receipt-summary.ts';
 import { withItsReceipts } from '../../data/transfer/receipts.ts';
@@ -21,7 +22,7 @@ export async function dumpFromBackup(
   const summary = new ReceiptSummary(prefix);
   const copied = withItsReceipts(prefix);
   const source = await readSource(output, dest, options, {
-    prefixes: withItsReceipts(prefix, summary.scope),
+    prefixes: withItsReceipts(prefix, RECEIPT_PREFIX),
     take: async (records) => {
       for (const { key, value } of records) summary.add(key, value);
       const selected = records.filter(({ key }) => copied.some((each) => startsWithBytes(key, each)));

@@ -1,6 +1,7 @@
 import { startsWithBytes } from '@flotilla/base';
 import { exportRecords, withColdValues, withOfflineDirectory } from '@flotilla/server/recovery';
 import { resolveDataPath } from '@flotilla/server/texts';
+import { RECEIPT_PREFIX } from '@flotilla/wire/internal/placed-ranges';
 import { ReceiptSummary } from '../../data/transfer/receipt-summary.ts';
 import { withItsReceipts } from '../../data/transfer/receipts.ts';
 import { ExitCode, QuietExit } from '../../framework/failure.ts';
@@ -38,11 +39,7 @@ export async function dumpFromDisk(
     await printDump(output, prefix, summary, async (print, setSource) => {
       // The second pass reports the problems.
       const ignore = (): void => {};
-      const receipts = selected(
-        summary.scope ? [summary.scope] : [],
-        { note: ignore, damage: ignore },
-        ignore,
-      );
+      const receipts = selected([RECEIPT_PREFIX], { note: ignore, damage: ignore }, ignore);
       for await (const { key, value } of withColdValues(receipts, store, ignore)) summary.add(key, value);
       const records = selected(withItsReceipts(prefix), { note, damage }, (revision) =>
         setSource({ id: identity.clusterId, revision }),

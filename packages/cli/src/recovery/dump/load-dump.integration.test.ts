@@ -39,6 +39,8 @@ beforeEach(() => {
       isReceipt(options.prefix) ? Readable.from([]) : scan(options),
     get,
     expiry,
+    clusterId: 'c',
+    count: async () => 0,
     close: async () => {},
   } as unknown as Db);
 });
@@ -778,7 +780,10 @@ describe('conditions and expiry', () => {
     Object.assign(new KeyRecord(key, Buffer.from(key), Buffer.from('v'), 1, 1), { ttl });
 
   async function expectDump(line: string): Promise<void> {
-    const out = line.replace('}', ',"dumpOf":{"prefixHex":"61","requests":[]}}');
+    const out = line.replace(
+      '}',
+      ',"dumpOf":{"prefixHex":"61","cluster":"c","requests":{"own":"0","all":"0"}}}',
+    );
     expect(await runInProcess(['dump', 'a', '--read', 'follower'])).toMatchObject({ code: 0, out });
   }
 

@@ -31,8 +31,7 @@ import { continueVersions } from '../restore/continue-versions.ts';
 /** Long enough to survive an election or a store restart. */
 const LOAD_TIMEOUT_MS = 30_000;
 
-const RECEIPT_ADVICE =
-  'Load under an unused --prefix, or reset the keys and the IDs from a backup with restore --prefix';
+const RECEIPT_ADVICE = 'To change no existing key, load under an unused --prefix';
 
 const NOTHING_DONE = {
   stored: 0,
@@ -122,7 +121,7 @@ export const loadCommand = defineCommand({
         const to = concatBytes(prefix ?? EMPTY_BYTES, from);
         await checkReceipts(
           database,
-          { from, to, digests: dumpOf.requests, resets: false, advice: RECEIPT_ADVICE },
+          { ...dumpOf, from, to, replaces: !options.ifAbsent, advice: RECEIPT_ADVICE },
           signal,
         );
       }

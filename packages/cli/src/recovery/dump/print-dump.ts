@@ -21,7 +21,7 @@ export async function printDump(
   work: (print: Print, setSource: (source: SourceCluster) => void) => Promise<void>,
 ): Promise<void> {
   let printed = 0;
-  let sourceCluster: SourceCluster | undefined;
+  let source: SourceCluster = { id: '', revision: 0 };
   /** The latest record waits until it is known whether another follows. */
   let held: Fields | undefined;
   const release = async (isLast: boolean): Promise<void> => {
@@ -30,7 +30,8 @@ export async function printDump(
     if (fields === undefined) return;
     let marks: DumpMarks | undefined = isLast ? { dump: `last of ${printed + 1}` } : undefined;
     if (printed++ === 0) {
-      const dumpOf = { prefixHex: prefix.toHex(), requests: receipts.digests };
+      const dumpOf = { prefixHex: prefix.toHex(), cluster: source.id, requests: receipts.digests };
+      const sourceCluster = prefix.length === 0 ? source : undefined;
       marks = { dump: isLast ? undefined : 'first', sourceCluster, dumpOf };
     }
     await output.value(marks === undefined ? fields : { ...fields, ...marks });
@@ -42,8 +43,8 @@ export async function printDump(
         held = dumpFields(record);
         return written;
       },
-      (source) => {
-        if (prefix.length === 0) sourceCluster = source;
+      (named) => {
+        source = named;
       },
     );
     await release(true);

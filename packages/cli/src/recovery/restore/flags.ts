@@ -34,10 +34,13 @@ export const prefixFlags = {
   deleteExtra: ['--delete-extra', 'also delete the keys that are not in the backup'],
   queues: ['--queues', 'also restore the work queues; jobs that were completed since then run again'],
   skipQueues: ['--skip-queues', 'reset keys but not the work queues; completed jobs lose their effects'],
-  resetRequestIds: ['--reset-request-ids', 'also reset the request IDs; later requests can be applied again'],
+  resetRequestIds: [
+    '--reset-request-ids',
+    'also reset the request IDs that start with the prefix; others stay applied',
+  ],
   keepRequestIds: [
     '--keep-request-ids',
-    'continue although the request IDs differ; requests can lose their effects',
+    'do not repeat later requests; their changes to these keys stay lost',
   ],
   plan: ['--plan', 'dry run; show what would change'],
   all: ['--all', 'allow an empty prefix, which matches every key'],

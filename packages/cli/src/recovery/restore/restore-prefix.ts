@@ -5,6 +5,7 @@ import { checkWholePrefix } from '@flotilla/client/internal/collection-keys';
 import { isHashedKeyvKey } from '@flotilla/client/internal/part-layout';
 import { namesQueue, queuePrefixOf } from '@flotilla/client/internal/queue-keys';
 import { limits } from '@flotilla/wire';
+import { RECEIPT_PREFIX } from '@flotilla/wire/internal/placed-ranges';
 import { QUEUE_CHOICE } from '../../data/transfer/copy-rules.ts';
 import { SOURCE_FIELD } from '../../data/transfer/dump-marks.ts';
 import { checkPartsWithin } from '../../data/transfer/large-values.ts';
@@ -80,7 +81,7 @@ function renamed(record: SavedRecord, { from, to, hex }: Request, isId: boolean)
 
 const WITHOUT_VERSIONS = `pipe dump --from-backup into load - --ignore-fields ${SOURCE_FIELD}`;
 const RECEIPT_ADVICE =
-  'To reset both, add --overwrite --delete-extra --reset-request-ids: later requests can then be applied again, and repeat their effects outside the prefix';
+  'Alternatively, --overwrite --delete-extra --reset-request-ids discards EVERY later change under the prefix, and deletes its later keys. Only the requests whose IDs start with it can then be applied again';
 const QUEUES_NAMED = 20;
 
 function choiceNeeded(queues: Uint8Array[], hex: boolean): CommandFailure {
@@ -157,7 +158,7 @@ export async function restorePrefix(
     // Finds a missing permission before the backup is read, which can take long.
     await database.count({ prefix: to, limit: 1, signal });
     const source = await readSource(output, dest, options, {
-      prefixes: withItsReceipts(from, summary.scope),
+      prefixes: withItsReceipts(from, RECEIPT_PREFIX),
       take,
       signal,
       liveId: database.clusterId,
@@ -180,12 +181,11 @@ export async function restorePrefix(
     if (undecided.size > 0) throw choiceNeeded([...undecided.values()], hex);
     await partitions.check(output);
     const resets = options.resetRequestIds;
-    if (!options.keepRequestIds)
-      await checkReceipts(
-        database,
-        { from, to, digests: summary.digests, resets, advice: RECEIPT_ADVICE },
-        signal,
-      );
+    if (!options.keepRequestIds && !resets) {
+      const replaces = request.overwrite || request.deleteExtra;
+      const copy = { from, to, cluster: source.clusterId, requests: summary.digests, replaces };
+      await checkReceipts(database, { ...copy, advice: RECEIPT_ADVICE }, signal);
+    }
     // A relative time, or the latest backup, would select a later state in the next run.
     const again = `run the command again with --id ${backupId}${options.at === undefined ? '' : ' in place of --at'}`;
     const report = new PrefixReport(output, request, sorter.count + receipts.count);
