@@ -1,4 +1,4 @@
-import { AbortedError, IndexNotReadyError } from '@flotilla/client';
+import { AbortedError, type Db, IndexNotReadyError } from '@flotilla/client';
 import { expect, test } from 'vitest';
 import { z } from 'zod';
 import { bareIssuesOf, Issue, interrupted, issuesOf, keysOf, numbersOf, seed, withDb } from './fixture.ts';
@@ -80,8 +80,8 @@ test('a build refuses a field that the schema reads as another value, until a mi
       key: 'id',
       indexes: { byEmail: ['email'] },
     });
-    await expect(users.buildIndexes()).rejects.toThrow('store that value with migrate()');
-    await users.migrate<{ email: string }>('lower', (user) => ({ ...user, email: user.email.toLowerCase() }));
+    await expect(users.buildIndexes()).rejects.toThrow('store that value with migrate(');
+    await users.migrate('lower', (user) => user);
     await users.buildIndexes();
     expect(await users.count('byEmail', { email: 'ada@example.com' })).toBe(1);
   }));
@@ -101,4 +101,43 @@ test('a migration changes each record once, across interruptions, repeats and ne
     );
     expect(await Promise.all(counts)).toEqual([250, 1]);
     await expect(issues.migrate('lose', () => ({ tenant }))).rejects.toThrow('is invalid');
+  }));
+
+const plain = z.object({ id: z.int(), email: z.string(), plan: z.string().optional() });
+const users = <S extends z.ZodType<z.output<typeof plain>>>(db: Db, schema: S) =>
+  db.collection('users', {
+    schema: schema as z.ZodType<z.output<typeof plain>>,
+    key: 'id',
+    indexes: { byEmail: ['email'], byPlan: ['plan'] },
+  });
+
+test.each([
+  ['byEmail', { email: 'ada@example.com' }, plain.extend({ email: z.string().toLowerCase() })],
+  ['byPlan', { plan: 'free' }, plain.extend({ plan: z.string().default('free') })],
+] as const)(
+  'a record is invalid while the schema reads it otherwise than %s has it',
+  (index, where, schema) =>
+    withDb(async (db) => {
+      await users(db, plain).insert({ id: 1, email: 'Ada@example.com' });
+      const newer = users(db, schema);
+      for (const read of [
+        () => newer.get({ id: 1 }),
+        () => newer.list('byPlan', {}),
+        () => newer.scan().toArray(),
+      ])
+        await expect(read()).rejects.toThrow('is stored as another value');
+      await newer.migrate('again', (user) => user);
+      expect((await newer.list(index, where)).items).toMatchObject([where]);
+    }),
+);
+
+test('code that declares a unique index stores no new value in a partition that lacks it', () =>
+  withDb(async (db) => {
+    const issues = issuesOf(db);
+    await seed(db, 1);
+    await expect(issues.insert({ tenant, number: 1, slug: 's0' })).rejects.toThrow(IndexNotReadyError);
+    await issues.insert({ tenant, number: 2 });
+    await issues.update({ tenant, number: 0 }, { status: 'closed' });
+    await issues.buildIndexes();
+    await expect(issues.insert({ tenant, number: 1, slug: 's0' })).rejects.toMatchObject({ index: 'bySlug' });
   }));

@@ -17,6 +17,8 @@ test('the exports of PostgreSQL give the same records, which the application fin
     ];
     expect(await run(`${CREATE} --format postgres-csv ${types}`, ...csv)).toMatchObject({ code: 0, err: '' });
     const issues = issuesOf(db);
+    await expect(issues.count('byStatus', { tenant: 'acme' })).rejects.toThrow('call buildIndexes()');
+    await issues.buildIndexes();
     expect((await issues.list('byStatus', { tenant: 'acme', status: 'open' })).items).toEqual([
       { tenant: 'acme', number: 2, slug: '', status: 'open', updatedAt: 100 },
       { tenant: 'acme', number: 1, slug: null, status: 'open', updatedAt: 250 },
@@ -48,6 +50,7 @@ test('no row replaces or joins another, and an import that has stopped can be re
     expect((await run(CREATE, ...rows.slice(0, 5))).err).toMatch(/:4: .* exists with other values/);
     const { out } = await run(`${CREATE} --if-absent --json`, ...rows);
     expect(JSON.parse(out)).toMatchObject({ added: 295, equal: 4, existing: 1, failed: 0 });
+    await issues.buildIndexes();
     expect(numbersOf(await issues.list('byStatus', { tenant: 'acme', status: 'closed' }))).toEqual([3]);
     expect((await run('collection verify issues')).code).toBe(0);
   }));
@@ -66,4 +69,19 @@ test('the options must agree with an existing collection', () =>
     ])
       expect((await run(`collection import ${options}`, row(2, { updated_at: 1 }))).err).toContain(message);
     expect(await issuesOf(db).count('primary', { tenant: 'acme' })).toBe(1);
+  }));
+
+test('imported values that the schema changes are never missing from a query', () =>
+  withCommands(async (db, run) => {
+    const issues = issuesOf(db);
+    await issues.buildIndexes();
+    const fields = { slug: 'Crash', status: 'open', updatedAt: 1 };
+    expect((await run('collection import issues FILE', row(1, fields))).out).toContain('call buildIndexes()');
+    await expect(issues.buildIndexes()).rejects.toThrow('is stored as another value');
+    await issues.migrate('imported', (issue) => issue);
+    await issues.buildIndexes();
+    expect(numbersOf(await issues.list('bySlug', { tenant: 'acme', slug: 'crash' }))).toEqual([1]);
+    const later = await run('collection import issues FILE', row(2, { ...fields, slug: 'Typo' }));
+    expect([later.code, later.err]).toEqual([1, expect.stringContaining('is in use')]);
+    expect(await issues.count('bySlug', { tenant: 'acme' })).toBe(1);
   }));

@@ -40,7 +40,7 @@ test('a record that a build has not reached leaves the unique entry of its dupli
   withDb(async (db) => {
     const issues = issuesOf(db);
     await seed(db, 150);
-    await issues.update({ tenant, number: 140 }, { slug: 's3' });
+    await bareIssuesOf(db).update({ tenant, number: 140 }, { slug: 's3' });
     await expect(issues.buildIndexes(interrupted())).rejects.toThrow('aborted');
     await issues.delete({ tenant, number: 140 });
     await issues.buildIndexes();

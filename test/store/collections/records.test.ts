@@ -274,3 +274,15 @@ test('a cursor continues after an entry of the greatest length', () =>
     const { cursor } = await issues.list('bySlug', { tenant }, { limit: 1 });
     expect(numbersOf(await issues.list('bySlug', { tenant }, { cursor, limit: 1_000 }))).toEqual([1]);
   }));
+
+test('concurrent first writes of a partition do not conflict, and its tag is the value as typed', () =>
+  withDb(async (db, cluster) => {
+    const issues = issuesOf(db);
+    await issues.insert(first);
+    cluster.slowDisk('s1', 20);
+    const inserts = Array.from({ length: 100 }, (_, number) =>
+      issues.insert({ tenant: 'Big Co #1', number }, { timeout: 400 }),
+    );
+    await Promise.all(inserts);
+    expect(await db.count({ prefix: 'collection/{Big Co #1}/issues/record/' })).toBe(100);
+  }));

@@ -4,7 +4,7 @@ import { limits } from '@flotilla/wire';
 import { InvalidArgumentError } from '../errors.ts';
 import { type Fields, fieldOf } from '../json/tree.ts';
 import { typeName } from '../options/check.ts';
-import { decodeParts, encodePart, escapeText, NULL_PART, numberText, unescapeText } from './key-parts.ts';
+import { decodeParts, encodePart, escapeTag, NULL_PART, numberText, unescapeTag } from './key-parts.ts';
 import { entriesOf, type Index, partitionPrefix, RECORDS, TAGGED } from './layout.ts';
 import type { Model } from './model.ts';
 
@@ -38,7 +38,7 @@ export function prefixOf(model: Model, fields: Fields): string {
   const value = fieldOf(fields, model.partition);
   const text = typeof value === 'string' && value.isWellFormed() ? value : numberText(value);
   if (!text) throw badKey(model, model.partition, value, 'text that is not empty');
-  return partitionPrefix(model.name, escapeText(text));
+  return partitionPrefix(model.name, escapeTag(text));
 }
 
 /** Reads the key fields of a record. */
@@ -72,7 +72,7 @@ export function addressOfKey(model: Model, key: unknown): Address {
 export function keyAt(model: Model, { prefix, id }: Address, partition?: unknown): Record<string, unknown> {
   const values = decodeParts(id);
   if (model.partition !== undefined)
-    values.unshift(partition ?? unescapeText(prefix.slice(TAGGED.length, prefix.indexOf('}'))));
+    values.unshift(partition ?? unescapeTag(prefix.slice(TAGGED.length, prefix.indexOf('}'))));
   return Object.fromEntries(keyFields(model).map((field, at) => [field, values[at]]));
 }
 

@@ -4,7 +4,7 @@ import { get } from '../calls/single-key.ts';
 import { IndexNotReadyError, InvalidArgumentError, InvalidValueError } from '../errors.ts';
 import { copyOf, type Fields, fieldOf } from '../json/tree.ts';
 import type { CallOptions } from '../promise-operations.ts';
-import { adopt, adopted, advance, BuildFailure, hasWork } from './build-partition.ts';
+import { adopt, adopted, advance, BuildFailure, hasWork, needsCheck } from './build-partition.ts';
 import { INDEXES_MAX } from './declaration.ts';
 import { encodePart, NULL_PART } from './key-parts.ts';
 import { CATALOGS, type Catalog, checkName, type Index, RECORDS, type StoredIndex } from './layout.ts';
@@ -66,7 +66,7 @@ async function settle(
       if (definition === undefined) return;
       const stored = definitionOf(model, definition);
       for (const { name } of stored.indexes) seen.add(name);
-      if (hasWork(adopted(wanted, stored, builds), builds))
+      if (needsCheck(model, stored, builds) || hasWork(adopted(wanted, stored, builds), builds))
         await follow(model, prefix, work, builds, hasFailed);
       if (!hasFailed()) work.add(1, 0);
     });

@@ -6,7 +6,7 @@ import { type Fields, isPlain } from '../json/tree.ts';
 import { typeName } from '../options/check.ts';
 import { type Address, addressOf, addressOfKey, entryOf, keyFields, recordKey } from './address.ts';
 import type { Model } from './model.ts';
-import { type Draft, draftOfText, encode, jsonOf, normalize, parseRecord } from './stored-form.ts';
+import { type Draft, draftOfText, encode, normalize, parseRecord } from './stored-form.ts';
 import { duplicateKey } from './violations.ts';
 import { find, type Writer, writeRecord } from './write-record.ts';
 
@@ -19,13 +19,16 @@ export interface Change<R> {
   run(writer: Writer): Promise<R>;
 }
 
+function declaredFields(model: Model): string[] {
+  return [...keyFields(model), ...model.indexes.flatMap(({ fields }) => fields)];
+}
+
 async function newRecord<T>(
   model: Model<T>,
   value: unknown,
 ): Promise<Omit<Change<T>, 'run'> & { draft: Draft<T> }> {
   const given = await draftOfText(model, model.name, await encode(model, model.name, value));
-  const indexed = [...keyFields(model), ...model.indexes.flatMap(({ fields }) => fields)];
-  const draft = await normalize(model, model.name, given, indexed);
+  const draft = await normalize(model, model.name, given, declaredFields(model));
   const address = addressOf(model, draft.json);
   if (recordKey(addressOf(model, draft.value as Fields)) !== recordKey(address))
     throw model.codec.refusal(model.name, 'the schema returns other key fields than it stores');
@@ -36,14 +39,9 @@ async function newRecord<T>(
 }
 
 /** Returns the draft of a text that replaces the record at an address. Throws if it belongs to another. */
-export async function replacement<T>(
-  model: Model<T>,
-  address: Address,
-  text: string,
-  before?: Fields,
-): Promise<Draft<T>> {
+export async function replacement<T>(model: Model<T>, address: Address, text: string): Promise<Draft<T>> {
   const key = recordKey(address);
-  const draft = await normalize(model, key, await draftOfText(model, key, text), keyFields(model), before);
+  const draft = await normalize(model, key, await draftOfText(model, key, text), declaredFields(model));
   if (recordKey(addressOf(model, draft.json)) === key) return draft;
   throw new InvalidArgumentError(
     `the fields that identify ${quote(key)} cannot change: delete the record and insert another, in one transaction`,
@@ -69,12 +67,7 @@ export async function put<T>(model: Model<T>, given: unknown): Promise<Change<T>
     let next = draft;
     if (found.record !== undefined) {
       const { origin } = orThrow(await parseRecord(model, key, found.record));
-      next = await replacement(
-        model,
-        address,
-        await encode(model, key, value, origin()),
-        jsonOf(found.record),
-      );
+      next = await replacement(model, address, await encode(model, key, value, origin()));
     }
     return (await writeRecord(writer, model, address, found, next)) as T;
   };
@@ -118,13 +111,7 @@ export async function update<T>(
     if (found.record === undefined) return undefined;
     const { value, origin } = orThrow(await parseRecord(model, key, found.record));
     const text = await encode(model, key, changedBy(next, value, 'update'), origin());
-    return await writeRecord(
-      writer,
-      model,
-      address,
-      found,
-      await replacement(model, address, text, jsonOf(found.record)),
-    );
+    return await writeRecord(writer, model, address, found, await replacement(model, address, text));
   };
   return { address, entries: [], run };
 }

@@ -1,4 +1,5 @@
 import type { TimeLimit } from '../calls/time-limit.ts';
+import type { ClientCore } from '../core/index.ts';
 import { ConflictError } from '../errors.ts';
 import type { LateTx } from '../transactions/buffer.ts';
 import { runAtomic, runTransaction } from '../transactions/run.ts';
@@ -15,7 +16,26 @@ export function expectedKeys({ address, entries }: Change<unknown>): string[] {
   return [recordKey(address), ...[DEFINITION, ...entries].map((key) => address.prefix + key)];
 }
 
-export async function commitChange<R>({ scope }: Model, change: Change<R>, limit: TimeLimit): Promise<R> {
+/** By client and definition, the change that may be creating the partition. */
+const firstChanges = new WeakMap<ClientCore, Map<string, Promise<unknown>>>();
+
+/** Concurrent first writes of a partition would all conflict over its definition, so the others wait for one. */
+export async function commitChange<R>(model: Model, change: Change<R>, limit: TimeLimit): Promise<R> {
+  const { scope } = model;
+  const key = change.address.prefix + DEFINITION;
+  if (recall(scope, key) !== undefined) return await transact(model, change, limit);
+  const pending = firstChanges.getOrInsertComputed(scope.core, () => new Map());
+  const name = scope.keys.describe(key);
+  if (pending.has(name)) {
+    await Promise.allSettled([pending.get(name)]);
+    return await transact(model, change, limit);
+  }
+  const first = transact(model, change, limit).finally(() => pending.delete(name));
+  pending.set(name, first);
+  return await first;
+}
+
+async function transact<R>({ scope }: Model, change: Change<R>, limit: TimeLimit): Promise<R> {
   const body = async (tx: Tx): Promise<R> => {
     if (change.entries.length > 0) await tx.getMany(expectedKeys(change));
     return await change.run({ tx, options: limit.next() });

@@ -24,14 +24,21 @@ function escapeCharacter(character: string): string {
   return (character <= '%' ? '%' : '~') + hex;
 }
 
-export function escapeText(text: string): string {
+function escapeText(text: string): string {
   return text.replace(ESCAPED, escapeCharacter);
 }
 
-export function unescapeText(text: string): string {
-  return text.replace(/\/\/|[%~]([\dA-F]{2})/g, (_, hex?: string) =>
-    hex === undefined ? '/' : String.fromCharCode(Number.parseInt(hex, 16)),
-  );
+/** A tag needs no order, so an operator can type nearly every value as it is. */
+export function escapeTag(text: string): string {
+  return text.replace(/[/{}~]/g, escapeCharacter);
+}
+
+function unescapeCharacter(escaped: string): string {
+  return escaped === '//' ? '/' : String.fromCharCode(Number.parseInt(escaped.slice(1), 16));
+}
+
+export function unescapeTag(tag: string): string {
+  return tag.replace(/\/\/|~[\dA-F]{2}/g, unescapeCharacter);
 }
 
 function complement(digits: string): string {
@@ -87,7 +94,7 @@ export function boundsOfType(part: string): readonly [from: string, to: string] 
 }
 
 function decodePart(part: string): unknown {
-  if (part.startsWith('~')) return unescapeText(part.slice(1));
+  if (part.startsWith('~')) return part.slice(1).replace(/\/\/|[%~][\dA-F]{2}/g, unescapeCharacter);
   const digits = part.slice(/^[Az]/.test(part) ? 4 : 1);
   const text = part < 'a' ? `-${complement(digits.slice(0, -1))}` : digits;
   const number = Number(text);

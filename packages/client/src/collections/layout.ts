@@ -48,6 +48,8 @@ export interface Shape {
 export interface Definition extends Shape {
   readonly layout: number;
   readonly indexes: readonly StoredIndex[];
+  /** It has records that no schema has seen, so an application must build its indexes again before it queries them. */
+  readonly imported?: true;
 }
 
 /** Says which indexes all partitions should have. An index is `ready` once a build has visited them all. */

@@ -9,7 +9,7 @@ import { changedBy, replacement } from './changes.ts';
 import { checkName, DEFINITION, MIGRATIONS, type Migrations } from './layout.ts';
 import type { Model } from './model.ts';
 import { BATCH_BYTES, recordsAfter, step, visitPartitions } from './partitions.ts';
-import { encode, jsonOf, parseRecord } from './stored-form.ts';
+import { encode, parseRecord } from './stored-form.ts';
 import type { Work } from './work.ts';
 import { find, writeRecord } from './write-record.ts';
 
@@ -45,7 +45,7 @@ async function migrateBatch(
     const key = recordKey(address);
     const { value, origin } = orThrow(await parseRecord(untyped, key, record));
     const text = await encode(untyped, key, changedBy(change, value, 'migrate'), origin());
-    const draft = await replacement(model, address, text, jsonOf(record));
+    const draft = await replacement(model, address, text);
     if (draft.text !== record.text())
       await writeRecord(writer, model, address, await find(writer, model, address), draft);
     positions.set(name, id);

@@ -8,6 +8,7 @@ import { orThrow } from '../json/codec.ts';
 import { splitHandler } from '../json/reads.ts';
 import { adviceByName, checkOptions, type OptionRules } from '../options/check.ts';
 import { callOptions } from '../options/rules.ts';
+import { type CallOptions, limitsOf } from '../promise-operations.ts';
 import type { TransactionBuffer } from '../transactions/buffer.ts';
 import { runTransaction } from '../transactions/run.ts';
 import type { Tx } from '../transactions/types.ts';
@@ -16,8 +17,8 @@ import { entryOf } from './address.ts';
 import { DEFINITION, type Index, RECORDS, type Span } from './layout.ts';
 import { checkSameIndex, definitionOf, type Model, recall, remember } from './model.ts';
 import { afterCursor, cursorOf, isEmpty, type Query } from './query.ts';
+import { readRecord } from './read-record.ts';
 import { countNow, firstKey, partitionScope, type Reads, transactionReads } from './reads.ts';
-import { jsonOf, parseRecord } from './stored-form.ts';
 import type { ListOptions, Page } from './types.ts';
 import { incomplete, notReady } from './violations.ts';
 
@@ -39,6 +40,7 @@ const listRules: OptionRules<ListOptions> = {
 export interface PageQuery extends Query {
   readonly range: Span & { readonly limit: number; readonly reverse: boolean };
   readonly onInvalid: ListOptions['onInvalid'];
+  readonly limits: CallOptions;
 }
 
 export function pageQuery(query: Query, options: ListOptions): PageQuery {
@@ -50,7 +52,12 @@ export function pageQuery(query: Query, options: ListOptions): PageQuery {
     );
   const reverse = options.reverse === true;
   const span = options.cursor === undefined ? query.span : afterCursor(query.span, options.cursor, reverse);
-  return { ...query, range: { ...span, limit: limit + 1, reverse }, onInvalid: splitHandler(options)[0] };
+  return {
+    ...query,
+    range: { ...span, limit: limit + 1, reverse },
+    onInvalid: splitHandler(options)[0],
+    limits: limitsOf(options),
+  };
 }
 
 /** A key of a page within its partition, and the record that it names. */
@@ -74,8 +81,9 @@ const NO_ROWS: Rows = { index: undefined, rows: [] };
 
 function readyIndex(model: Model, { prefix, index }: Query, definition: KeyRecord): Index {
   const declared = index as Index;
-  const stored = definitionOf(model, definition).indexes.find(({ name }) => name === declared.name);
-  if (stored?.state !== 'ready') throw notReady(model, declared.name, prefix);
+  const { indexes, imported } = definitionOf(model, definition);
+  const stored = indexes.find(({ name }) => name === declared.name);
+  if (stored?.state !== 'ready' || imported) throw notReady(model, declared.name, prefix);
   checkSameIndex(model, declared, stored);
   return stored;
 }
@@ -138,31 +146,17 @@ export async function rowsNow(model: Model, query: PageQuery, limit: TimeLimit):
   return rows ?? ((await runTransaction(model.scope, body, limit.next())) as Rows);
 }
 
-/** Whether a record has the entry that named it. After a write by another program, it may not. Its value usually shows that it has. */
-function hasEntry(
-  model: Model,
-  index: Index,
-  prefix: string,
-  { key, id, record }: Row,
-  value: unknown,
-): boolean {
-  const address = { prefix, id };
-  return (
-    entryOf(model, index, address, value) === key || entryOf(model, index, address, jsonOf(record)) === key
-  );
-}
-
 export async function pageOf<T>(model: Model<T>, query: PageQuery, { index, rows }: Rows): Promise<Page<T>> {
   const { prefix, range, onInvalid } = query;
   const size = range.limit - 1;
   const items: T[] = [];
-  for (const row of rows.slice(0, size)) {
-    const { id, record } = row;
+  for (const { key, id, record } of rows.slice(0, size)) {
     if (record === undefined) continue;
-    const result = parseRecord(model, prefix + RECORDS + id, record);
-    const parsed = result instanceof Promise ? await result : result;
-    const value = parsed instanceof InvalidValueError ? jsonOf(record) : parsed.value;
-    if (index !== undefined && value !== undefined && !hasEntry(model, index, prefix, row, value)) continue;
+    const address = { prefix, id };
+    const result = readRecord(model, address, record, query.limits);
+    const { json, parsed } = result instanceof Promise ? await result : result;
+    // After a write by another program, a record may not have the entry that named it.
+    if (index !== undefined && json !== undefined && entryOf(model, index, address, json) !== key) continue;
     if (parsed instanceof InvalidValueError && onInvalid !== undefined) onInvalid(parsed);
     else items.push(orThrow(parsed).value);
   }

@@ -6,11 +6,11 @@ import { checkOptions, type OptionRules } from '../options/check.ts';
 import { callOptions } from '../options/rules.ts';
 import { type CallOptions, limitsOf } from '../promise-operations.ts';
 import type { KeyRecord } from '../values.ts';
-import { type Address, addressOfKey, recordKey } from './address.ts';
+import { type Address, addressOfKey } from './address.ts';
 import { RECORDS } from './layout.ts';
 import { checkShape, type Model } from './model.ts';
 import { prefixesOf, type Source } from './partitions.ts';
-import { parseRecord } from './stored-form.ts';
+import { readRecord } from './read-record.ts';
 import type { CollectionScanOptions } from './types.ts';
 
 /** Reads records by their keys, through any source of stored records. */
@@ -23,7 +23,7 @@ export async function getRecords<T>(
   const values: (T | undefined)[] = [];
   for (const [at, record] of (await read(addresses)).entries())
     values.push(
-      record && orThrow(await parseRecord(model, recordKey(addresses[at] as Address), record)).value,
+      record && orThrow((await readRecord(model, addresses[at] as Address, record, {})).parsed).value,
     );
   return values;
 }
@@ -45,7 +45,7 @@ export async function* scanRecords<T>(
   for await (const prefixes of prefixesOf(model, source))
     for (const prefix of prefixes)
       for await (const record of source(prefix + RECORDS).scan()) {
-        const parsed = await parseRecord(model, prefix + RECORDS + record.key, record);
+        const { parsed } = await readRecord(model, { prefix, id: record.key }, record, limitsOf(options));
         if (parsed instanceof InvalidValueError && onInvalid !== undefined) onInvalid(parsed);
         else yield orThrow(parsed).value;
       }

@@ -1,5 +1,5 @@
 import { InvalidValueError } from '../errors.ts';
-import { after, type Eventual, orThrow } from '../json/codec.ts';
+import { after, type Eventual, orThrow, type Parsed } from '../json/codec.ts';
 import { parseExactly, parseValue } from '../json/numbers.ts';
 import type { Origin } from '../json/origin.ts';
 import { copyOf, differences, type Fields, fieldOf, isPlain } from '../json/tree.ts';
@@ -35,7 +35,7 @@ export function parseRecord<T>(
   { codec }: Pick<Model<T>, 'codec'>,
   key: string,
   record: KeyRecord,
-): Eventual<{ readonly value: T; readonly origin: () => Origin } | InvalidValueError> {
+): Eventual<Parsed<T>> {
   return after(codec.parse(key, record.value, record.version), (parsed) => {
     if (parsed instanceof InvalidValueError)
       parsed.message = parsed.message.replace(
@@ -86,24 +86,19 @@ async function withOutput<T>(
   }
 }
 
-/** Stores the defaults, and the schema's output for those `indexed` fields that differ from the record `before`. */
+/** Stores the defaults, and the schema's output for the `indexed` fields. */
 export async function normalize<T>(
   model: Model<T>,
   key: string,
   draft: Draft<T>,
   indexed: readonly string[],
-  before?: Fields,
 ): Promise<Draft<T>> {
   const { json, value } = draft;
   const fields = Object.keys(value as object).filter((field) => {
     const output = fieldOf(value, field);
     if (output === undefined || output === fieldOf(json, field)) return false;
     if (!Object.hasOwn(json, field)) return true;
-    if (!indexed.includes(field)) return false;
-    const part = encodePart(json[field]);
-    return (
-      part !== encodePart(output) && (before === undefined || part !== encodePart(fieldOf(before, field)))
-    );
+    return indexed.includes(field) && encodePart(json[field]) !== encodePart(output);
   });
   if (fields.length === 0) return draft;
   const all = await withOutput(model, key, draft, fields);

@@ -59,22 +59,27 @@ export function notIndexable(model: Model, index: Index, address: Address, json:
   return refusal(model, index, address, field, why);
 }
 
-/** Finds a field by whose value, as the schema returns it, a query would not find the record. It skips those that are as `before`. */
+/** Finds a field by whose value, as the schema returns it, a query would not find the record. */
+export function misreadField(index: Index, json: unknown, value: unknown): string | undefined {
+  return index.fields.find((name) => {
+    const output = fieldOf(value, name);
+    return (
+      output !== undefined &&
+      output !== fieldOf(json, name) &&
+      partIn(index, json, name) !== encodePart(output)
+    );
+  });
+}
+
 export function misread(
   model: Model,
   index: Index,
   address: Address,
   { json, value }: { readonly json: unknown; readonly value: unknown },
-  before?: unknown,
 ): InvalidValueError | undefined {
-  const field = index.fields.find((name) => {
-    const output = fieldOf(value, name);
-    if (output === undefined || output === fieldOf(json, name)) return false;
-    const part = partIn(index, json, name);
-    return part !== encodePart(output) && (before === undefined || part !== partIn(index, before, name));
-  });
+  const field = misreadField(index, json, value);
   const why =
-    'is stored as another value than the schema returns: store that value with migrate(), or remove the transformation';
+    'is stored as another value than the schema returns: store that value with migrate(NEW_NAME, (record) => record), or remove the default or the transformation';
   return field === undefined ? undefined : refusal(model, index, address, field, why);
 }
 

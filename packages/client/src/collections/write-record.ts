@@ -1,8 +1,10 @@
+import { get } from '../calls/single-key.ts';
 import type { Fields } from '../json/tree.ts';
 import type { CallOptions } from '../promise-operations.ts';
 import type { LateTx } from '../transactions/buffer.ts';
 import type { KeyRecord } from '../values.ts';
-import { type Address, entryOf, recordKey } from './address.ts';
+import { type Address, entryOf, partIn, recordKey } from './address.ts';
+import { NULL_PART } from './key-parts.ts';
 import {
   CATALOGS,
   DEFINITION,
@@ -15,7 +17,7 @@ import {
 import { catalogOf, definitionOf, type Model, remember } from './model.ts';
 import { firstKey } from './reads.ts';
 import { type Draft, jsonOf, normalize } from './stored-form.ts';
-import { duplicateEntry, incomplete, misread, notIndexable } from './violations.ts';
+import { duplicateEntry, incomplete, misread, notIndexable, notReady } from './violations.ts';
 
 /** Changes a record together with its entries. Every write of a record goes through this file. */
 
@@ -88,7 +90,7 @@ function moveIn(
     after &&
     (to === undefined
       ? notIndexable(model, index, address, after.json)
-      : misread(model, index, address, after, before));
+      : misread(model, index, address, after));
   return { index, from, to, problem };
 }
 
@@ -97,6 +99,30 @@ function contestedKeys({ index, from, to }: Move): string[] {
   return (index.unique ? [to, index.state === 'building' ? from : undefined] : []).filter(
     (key) => key !== undefined,
   );
+}
+
+/**
+ * Code that declares a unique index relies on it. If the partition lacks it, a new value is refused, unless a build has begun,
+ * which will find any duplicate.
+ */
+async function checkDeclared(
+  { options }: Writer,
+  model: Model,
+  prefix: string,
+  maintained: readonly StoredIndex[],
+  before: Fields | undefined,
+  after: Fields,
+): Promise<void> {
+  for (const index of model.indexes) {
+    if (!index.unique || maintained.some(({ name }) => name === index.name)) continue;
+    const parts = index.fields.map((field) => partIn(index, after, field));
+    const isUnchanged =
+      before && index.fields.every((field, at) => partIn(index, before, field) === parts[at]);
+    if (isUnchanged || parts.includes(NULL_PART)) continue;
+    const { indexes } = catalogOf(model, await get(model.scope, CATALOGS + model.name, options));
+    if (!indexes.some(({ name, state }) => name === index.name && state === 'building'))
+      throw notReady(model, index.name, prefix);
+  }
 }
 
 /** Replaces or, without a draft, deletes the record that `find` has returned. It writes nothing if it throws. */
@@ -114,7 +140,8 @@ export async function writeRecord<T>(
   const maintained = definition.indexes.filter(({ state }) => state !== 'dropping');
   const before = jsonOf(found.record);
   const indexed = maintained.flatMap(({ fields }) => fields);
-  const after = draft && (await normalize(model, recordKey(address), draft, indexed, before));
+  const after = draft && (await normalize(model, recordKey(address), draft, indexed));
+  if (after !== undefined) await checkDeclared(writer, model, prefix, maintained, before, after.json);
   const moves = maintained
     .map((index) => moveIn(model, index, address, before, after))
     .filter(({ from, to, problem }) => from !== to || problem !== undefined);
@@ -141,11 +168,15 @@ export async function writeRecord<T>(
   }
   // An index that is not ready refuses no write. Its build starts again instead, and reports the record.
   const failed = moves.filter(({ problem }) => problem !== undefined).map(({ index }) => index);
-  if (failed.length > 0) {
+  const isImport = model.codec.schema === undefined && after !== undefined && maintained.length > 0;
+  if (failed.length > 0 || (isImport && !definition.imported)) {
     const indexes = definition.indexes.map((index) =>
       failed.includes(index) ? { ...index, state: 'dropping' } : index,
     );
-    tx.put(prefix + DEFINITION, JSON.stringify({ ...definition, indexes }));
+    tx.put(
+      prefix + DEFINITION,
+      JSON.stringify({ ...definition, indexes, ...(isImport && { imported: true }) }),
+    );
   }
   return after?.value;
 }

@@ -27,8 +27,9 @@ export function after<T, R>(result: Eventual<T>, next: (value: T) => Eventual<R>
   return result instanceof Promise ? result.then(next) : next(result);
 }
 
-/** `origin` returns what a write needs to replace the value. */
-type Parsed<T> = { readonly value: T; readonly origin: () => Origin } | InvalidValueError;
+/** `origin` returns what a write needs to replace the value. `flat` is the stored JSON, if `flatCopyOf` has copied it. */
+export type Parsed<T> =
+  { readonly value: T; readonly flat: unknown; readonly origin: () => Origin } | InvalidValueError;
 
 /** The schema's output, its input, and whether that has the exact numbers of the text. `flat` is a result of `flatCopyOf`. */
 type Validated<T> =
@@ -103,9 +104,9 @@ export class JsonCodec<T> {
       try {
         // A schema can change its input.
         if (isExact && (this.#schema === undefined || covers(value, flat ?? JSON.parse(text))))
-          return { value, origin: () => ({ seen: JSON.parse(text), stored: parseExactly(text) }) };
+          return { value, flat, origin: () => ({ seen: JSON.parse(text), stored: parseExactly(text) }) };
         const read = withOrigin(value, parseExactly(text), this.#keys.describe(key));
-        return { value: read.value, origin: () => read.origin };
+        return { value: read.value, flat, origin: () => read.origin };
       } catch (thrown) {
         return this.#schemaError(key, version, json, thrown);
       }

@@ -204,6 +204,10 @@ export async function importFile(request: Request): Promise<void> {
       failed > 0 && `${plural(failed, 'line')} failed`,
     ];
     await output.line(parts.filter(Boolean).join('; '));
+    if (stored > equal)
+      await output.line(
+        'call buildIndexes() in the application, which checks the records before it queries them',
+      );
   }
   if (failed > 0 || !complete) throw loadFailure(inputName(file), summary);
   if (!checksFirst && stored > 0) checkNames(request, columns, model, isNew);

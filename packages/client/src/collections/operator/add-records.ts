@@ -1,10 +1,13 @@
-import { DuplicateError, InvalidValueError } from '../../errors.ts';
+import { quote } from '@flotilla/base';
+import { DuplicateError, InvalidArgumentError, InvalidValueError } from '../../errors.ts';
 import { parseValue } from '../../json/numbers.ts';
 import { type Fields, isSame } from '../../json/tree.ts';
 import type { TransactionBuffer } from '../../transactions/buffer.ts';
+import type { KeyRecord } from '../../values.ts';
 import { type Address, addressOf, entryOf, recordKey } from '../address.ts';
 import { DEFINITION } from '../layout.ts';
 import type { Model } from '../model.ts';
+import { definitionOf } from '../model.ts';
 import { BATCH_BYTES, step } from '../partitions.ts';
 import { jsonOf } from '../stored-form.ts';
 import { notIndexable } from '../violations.ts';
@@ -45,6 +48,7 @@ async function add(
   if (found.record !== undefined && found.definition !== undefined)
     return isSame(jsonOf(found.record), json) ? 'equal' : 'different';
   try {
+    checkUnused(model, address.prefix, found.definition);
     await writeRecord(writer, model, address, found, { text, json, value: json });
     return 'added';
   } catch (error) {
@@ -77,4 +81,13 @@ export function addRecords(model: Model, records: readonly NewRecord[]): Promise
     }
     return results;
   });
+}
+
+/** Records that no schema has seen would stop the queries of an application that uses the partition. */
+function checkUnused(model: Model, prefix: string, record: KeyRecord | undefined): void {
+  const definition = record && definitionOf(model, record);
+  if (definition === undefined || definition.imported || definition.indexes.length === 0) return;
+  throw new InvalidArgumentError(
+    `${quote(model.scope.keys.describe(prefix))} is in use, and an import cannot apply the application's schema: import into another collection, and copy its records with insert()`,
+  );
 }
