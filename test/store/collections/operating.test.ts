@@ -135,7 +135,10 @@ test('a range delete first removes the definition of a collection that is in all
     vi.spyOn(DeleteRange.prototype, 'start').mockImplementationOnce(function (this: DeleteRange) {
       this.giveUp('aborted', 'interrupted');
     });
-    await expect(db.deleteRange({ prefix: 'collection/all/' })).rejects.toThrow('interrupted');
+    await expect(db.deleteRange({ prefix: 'collection/all/' })).rejects.toMatchObject({
+      message: expect.stringContaining('interrupted (at least 2 records were deleted'),
+      outcome: 'unknown',
+    });
     for (const name of ['a', 'b'])
       await expect(db.collection(name, { schema, key: 'id' }).insert({ id: 9 })).rejects.toThrow(
         'no definition',

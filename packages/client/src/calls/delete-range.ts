@@ -1,9 +1,10 @@
 import { EMPTY_BYTES, FlotillaError } from '@flotilla/base';
 import { isLockKey } from '@flotilla/wire';
-import { deleteDefinitions, startsInCollections } from '../collections/before-delete.ts';
+import { definitionsIn, startsInCollections } from '../collections/before-delete.ts';
 import { checkWholePartitions } from '../collections/whole-partitions.ts';
 import { DeleteRange, type KeyRange } from '../core/index.ts';
 import { InvalidArgumentError } from '../errors.ts';
+import { KeySpace } from '../key-space.ts';
 import { adviceByName, checkOptions, type OptionRules } from '../options/check.ts';
 import { callOptions, PREVIEWS, rangeAdvice, rangeOptions, suggestRange } from '../options/rules.ts';
 import { CONDITIONS } from '../options/write.ts';
@@ -59,29 +60,48 @@ export async function deleteRange(
   checkBounds(options);
   const range = scope.keys.range(options);
   if (!isWhole) checkWholePartitions(range);
+  const limits = limitsOf(options);
+  const root = { core: scope.core, keys: KeySpace.root };
   const definitions =
-    isWhole || !startsInCollections(range) ? 0 : await deleteDefinitions(scope, range, limitsOf(options));
+    isWhole || !startsInCollections(range)
+      ? 0
+      : await deleteInSteps(root, definitionsIn(root, range, limits), 0, limits);
   const keepsLocks = !isWhole && !namesLocks(range);
   const create = (done: () => void): DeleteRange =>
-    new DeleteRange(scope.core, range, timeoutOf(options), done, keepsLocks);
+    Object.assign(new DeleteRange(scope.core, range, timeoutOf(options), done, keepsLocks), {
+      deleted: definitions,
+    });
   const { deleted, isProbe } = await runToEnd(options.signal, create);
-  return definitions + (isProbe ? await deleteExceptLocks(scope, options) : deleted);
+  return isProbe ? deleteInSteps(scope, keysExceptLocks(scope, options), deleted, limits) : deleted;
 }
 
 /**
- * Deletes the keys of a range that are not locks, in a cluster of format 7. Range deletes between the locks that a scan has
+ * Yields the keys of a range that are not locks, in a cluster of format 7. Range deletes between the locks that a scan has
  * found would remove a lock that is acquired after the scan.
  */
-async function deleteExceptLocks(scope: Scope, options: RangeOptions & CallOptions): Promise<number> {
-  const limits = limitsOf(options);
+async function* keysExceptLocks(
+  scope: Scope,
+  options: RangeOptions & CallOptions,
+): AsyncGenerator<Uint8Array[]> {
   const names: Uint8Array[] = [];
-  let deleted = 0;
+  for await (const { keyBytes, ttl } of scanKeys(scope, { ...options, withTtl: true })) {
+    if (isLockKey(scope.keys.stored(keyBytes), Number.isFinite(ttl))) continue;
+    if (names.push(keyBytes) === KEYS_PER_STEP) yield names.splice(0);
+  }
+  yield names;
+}
+
+/** The result, or the error, also counts the `earlier` deletions of the call. */
+async function deleteInSteps(
+  scope: Scope,
+  steps: AsyncIterable<Uint8Array[]>,
+  earlier: number,
+  limits: CallOptions,
+): Promise<number> {
+  let deleted = earlier;
   try {
-    for await (const { keyBytes, ttl } of scanKeys(scope, { ...options, withTtl: true })) {
-      if (isLockKey(scope.keys.stored(keyBytes), Number.isFinite(ttl))) continue;
-      if (names.push(keyBytes) === KEYS_PER_STEP) deleted += await deleteMany(scope, names.splice(0), limits);
-    }
-    return deleted + (await deleteMany(scope, names, limits));
+    for await (const keys of steps) deleted += await deleteMany(scope, keys, limits);
+    return deleted;
   } catch (error) {
     if (deleted === 0 || !(error instanceof FlotillaError)) throw error;
     throw Object.assign(error, {
