@@ -11,7 +11,10 @@ const Newer = Older.extend({ priority: z.int().default(3) });
 type Issue = z.output<typeof Newer>;
 
 /** Two versions of an application write while an index is built and another is dropped. All indexes must then equal a table. */
-export async function collections({ db, random, scale }: Context, signal: AbortSignal): Promise<void> {
+export async function collections(
+  { db, deployment, random, scale }: Context,
+  signal: AbortSignal,
+): Promise<void> {
   const limits = { timeout: 60_000, signal };
   const shape = { partition: 'tenant', key: 'number' } as const;
   const byStatus = ['status'] as const;
@@ -73,6 +76,10 @@ export async function collections({ db, random, scale }: Context, signal: AbortS
     }
   };
   await Promise.all([change().finally(() => (isChanging = false)), together(WRITERS, write)]);
+  assert.match(
+    await deployment.flotilla('collection', 'verify', 'soak-issues'),
+    /in 2 partitions, no faults/,
+  );
 
   for (const tenant of TENANTS) {
     const issues = [...table.values()].filter((issue) => issue.tenant === tenant);
