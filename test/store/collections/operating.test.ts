@@ -122,7 +122,8 @@ test('a range delete takes whole partitions or nothing', () =>
       { to: `${ACME}record/a2` },
     ])
       await expect(db.deleteRange(range)).rejects.toThrow(`only a part of "app/${ACME}"`);
-    await expect(db.deleteRange({ prefix: 'collection/catalog/' })).rejects.toThrow('collection drop');
+    for (const prefix of ['collection/catalog/', 'collection/catalog'])
+      await expect(db.deleteRange({ prefix })).rejects.toThrow('collection drop');
     expect(await db.deleteRange({ prefix: `${ACME}notes/` })).toEqual({ deleted: 0 });
     expect(await db.namespace(ACME).deleteRange({ prefix: '' })).toEqual({ deleted: 10 });
   }));

@@ -8,7 +8,7 @@ import { DEFINITION, ENTRIES, MIGRATIONS, POSITION, RECORDS, type Span, spanOf }
 
 const PARTITION = /collection\/(?:all|\{([^}]+)\})\/([\w.-]{1,64})\//g;
 const CATALOG = /collection\/catalog\/[\w.-]{1,64}$/;
-const CATALOG_START = /collection\/catalog\/[\w.-]{0,64}$/;
+const CATALOG_START = /collection\/catalog(?:\/[\w.-]{0,64})?$/;
 
 /** The keys that a partition can have, in their order. */
 const PARTS: readonly Span[] = [DEFINITION, ENTRIES, MIGRATIONS, POSITION, RECORDS].map((part) =>
