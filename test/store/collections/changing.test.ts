@@ -141,3 +141,18 @@ test('code that declares a unique index stores no new value in a partition that 
     await issues.buildIndexes();
     await expect(issues.insert({ tenant, number: 1, slug: 's0' })).rejects.toMatchObject({ index: 'bySlug' });
   }));
+
+test('after a failed build, the code that declares the index can write, and correct the duplicate', () =>
+  withDb(async (db) => {
+    const issues = issuesOf(db);
+    await seed(db, 2);
+    await bareIssuesOf(db).update({ tenant, number: 1 }, { slug: 's0' });
+    await expect(issues.buildIndexes()).rejects.toThrow('change one of them');
+    await issues.insert({ tenant: 'new', number: 1, slug: 'a' });
+    await issues.update({ tenant, number: 1 }, { slug: 's1' });
+    await issues.buildIndexes();
+    await expect(issues.insert({ tenant: 'new', number: 2, slug: 'a' })).rejects.toMatchObject({
+      index: 'bySlug',
+    });
+    expect((await db.get('collection/catalog/issues'))?.json()).toMatchObject({ failed: [] });
+  }));

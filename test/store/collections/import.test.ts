@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import { z } from 'zod';
 import { contentsOf, withCommands } from './command.ts';
 import { issuesOf, numbersOf } from './fixture.ts';
 
@@ -78,10 +79,23 @@ test('imported values that the schema changes are never missing from a query', (
     const fields = { slug: 'Crash', status: 'open', updatedAt: 1 };
     expect((await run('collection import issues FILE', row(1, fields))).out).toContain('call buildIndexes()');
     await expect(issues.buildIndexes()).rejects.toThrow('is stored as another value');
+    await issues.insert({ tenant: 'acme', number: 8, slug: 'a' });
+    await expect(issues.insert({ tenant: 'acme', number: 9, slug: 'a' })).rejects.toThrow('forbids');
+    await issues.delete({ tenant: 'acme', number: 8 });
     await issues.migrate('imported', (issue) => issue);
     await issues.buildIndexes();
     expect(numbersOf(await issues.list('bySlug', { tenant: 'acme', slug: 'crash' }))).toEqual([1]);
     const later = await run('collection import issues FILE', row(2, { ...fields, slug: 'Typo' }));
     expect([later.code, later.err]).toEqual([1, expect.stringContaining('is in use')]);
     expect(await issues.count('bySlug', { tenant: 'acme' })).toBe(1);
+  }));
+
+test('an imported key that the schema changes fails the build', () =>
+  withCommands(async (db, run) => {
+    await run('collection import users FILE --key email', '{"email":"Ann@example.com"}');
+    const users = db.collection('users', {
+      schema: z.object({ email: z.string().toLowerCase() }),
+      key: 'email',
+    });
+    await expect(users.buildIndexes()).rejects.toThrow('other key fields');
   }));

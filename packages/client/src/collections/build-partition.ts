@@ -81,24 +81,8 @@ export async function adopt(
   ]);
   if (catalog === undefined || definition === undefined) return false;
   const indexes = adopted(catalogOf(model, catalog), definition, builds);
-  if (needsCheck(model, definition, builds)) {
-    const { imported: _, ...checked } = definition;
-    save(
-      tx,
-      prefix,
-      checked,
-      indexes.map((index) => (index.state === 'ready' ? { ...index, state: 'building' } : index)),
-    );
-    tx.delete(prefix + POSITION);
-    return true;
-  }
   if (!isDeepStrictEqual(indexes, definition.indexes)) save(tx, prefix, definition, indexes);
   return hasWork(indexes, builds);
-}
-
-/** Whether a build must show imported records to the schema. Their entries exist, but may not be for the values that it returns. */
-export function needsCheck({ codec }: Model, { imported }: Definition, builds: boolean): boolean {
-  return builds && imported === true && codec.schema !== undefined;
 }
 
 export function hasWork(indexes: readonly StoredIndex[], builds: boolean): boolean {

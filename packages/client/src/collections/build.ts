@@ -4,7 +4,8 @@ import { get } from '../calls/single-key.ts';
 import { IndexNotReadyError, InvalidArgumentError, InvalidValueError } from '../errors.ts';
 import { copyOf, type Fields, fieldOf } from '../json/tree.ts';
 import type { CallOptions } from '../promise-operations.ts';
-import { adopt, adopted, advance, BuildFailure, hasWork, needsCheck } from './build-partition.ts';
+import { adopt, adopted, advance, BuildFailure, hasWork } from './build-partition.ts';
+import { checkImported } from './check-imported.ts';
 import { INDEXES_MAX } from './declaration.ts';
 import { encodePart, NULL_PART } from './key-parts.ts';
 import { CATALOGS, type Catalog, checkName, type Index, RECORDS, type StoredIndex } from './layout.ts';
@@ -66,7 +67,9 @@ async function settle(
       if (definition === undefined) return;
       const stored = definitionOf(model, definition);
       for (const { name } of stored.indexes) seen.add(name);
-      if (needsCheck(model, stored, builds) || hasWork(adopted(wanted, stored, builds), builds))
+      if (builds && stored.imported && model.codec.schema !== undefined)
+        await checkImported(model, prefix, stored, work);
+      if (hasWork(adopted(wanted, stored, builds), builds))
         await follow(model, prefix, work, builds, hasFailed);
       if (!hasFailed()) work.add(1, 0);
     });
@@ -75,7 +78,13 @@ async function settle(
       isSettled = version === (record?.version ?? 0);
       if (!isSettled) return current;
       const kept = current.indexes.filter(({ state }) => state !== 'dropping');
-      return { ...current, indexes: builds ? kept.map((index) => ({ ...index, state: 'ready' })) : kept };
+      if (!builds) return { ...current, indexes: kept };
+      const failed = current.failed?.filter((name) => !kept.some((index) => index.name === name));
+      return {
+        ...current,
+        ...(failed && { failed }),
+        indexes: kept.map((index) => ({ ...index, state: 'ready' })),
+      };
     });
     if (isSettled) return { catalog, seen };
   }
@@ -148,6 +157,7 @@ export async function buildIndexes(model: Model, work: Work): Promise<void> {
     // The partitions that have finished would otherwise enforce it.
     await changeCatalog(model, work.options, (current) => ({
       ...current,
+      failed: [...new Set([error.index, ...(current.failed ?? [])])].slice(0, INDEXES_MAX),
       indexes: current.indexes.map((index) =>
         index.name === error.index && index.state === 'building' ? { ...index, state: 'dropping' } : index,
       ),

@@ -48,7 +48,7 @@ export interface Shape {
 export interface Definition extends Shape {
   readonly layout: number;
   readonly indexes: readonly StoredIndex[];
-  /** It has records that no schema has seen, so an application must build its indexes again before it queries them. */
+  /** It has records that no schema has seen, so an application must check them before it queries an index. */
   readonly imported?: true;
 }
 
@@ -56,6 +56,8 @@ export interface Definition extends Shape {
 export interface Catalog extends Definition {
   /** The migrations that have started. A new partition needs none of them. */
   readonly migrations: readonly string[];
+  /** The indexes whose last build has failed. Code that declares one must be able to correct the records. */
+  readonly failed?: readonly string[];
 }
 
 /** By name, the last record that a migration has changed in a partition, or true if it has finished there. */

@@ -58,7 +58,7 @@ async function newPartition(
   // If another writer has just created the definition, the commit conflicts.
   if (first !== undefined && first !== DEFINITION) throw incomplete(model, prefix);
   const catalog = catalogOf(model, record);
-  const { migrations, ...rest } = catalog;
+  const { migrations, failed: _, ...rest } = catalog;
   const wanted = catalog.indexes.filter(({ state }) => state !== 'dropping');
   const definition: Definition = { ...rest, indexes: wanted.map((index) => ({ ...index, state: 'ready' })) };
   const create = (): void => {
@@ -103,7 +103,7 @@ function contestedKeys({ index, from, to }: Move): string[] {
 
 /**
  * Code that declares a unique index relies on it. If the partition lacks it, a new value is refused, unless a build has begun,
- * which will find any duplicate.
+ * which reports any duplicate.
  */
 async function checkDeclared(
   { options }: Writer,
@@ -119,7 +119,8 @@ async function checkDeclared(
     const isUnchanged =
       before && index.fields.every((field, at) => partIn(index, before, field) === parts[at]);
     if (isUnchanged || parts.includes(NULL_PART)) continue;
-    const { indexes } = catalogOf(model, await get(model.scope, CATALOGS + model.name, options));
+    const { indexes, failed } = catalogOf(model, await get(model.scope, CATALOGS + model.name, options));
+    if (failed?.includes(index.name)) continue;
     if (!indexes.some(({ name, state }) => name === index.name && state === 'building'))
       throw notReady(model, index.name, prefix);
   }
@@ -168,7 +169,7 @@ export async function writeRecord<T>(
   }
   // An index that is not ready refuses no write. Its build starts again instead, and reports the record.
   const failed = moves.filter(({ problem }) => problem !== undefined).map(({ index }) => index);
-  const isImport = model.codec.schema === undefined && after !== undefined && maintained.length > 0;
+  const isImport = model.codec.schema === undefined && after !== undefined;
   if (failed.length > 0 || (isImport && !definition.imported)) {
     const indexes = definition.indexes.map((index) =>
       failed.includes(index) ? { ...index, state: 'dropping' } : index,
