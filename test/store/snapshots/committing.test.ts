@@ -3,25 +3,25 @@ import { Op } from '@flotilla/wire';
 import { expect, test, vi } from 'vitest';
 import { KEYS, withKeys } from './fixture.ts';
 
-test('a snapshot has no write of a transaction that has validated its scan, until it commits', () =>
+test('a transaction whose scan lacks a key that a snapshot has seen runs again', () =>
   withKeys(
     async (db) => {
       const written = KEYS.slice(0, 4);
-      const validated = Promise.withResolvers<() => void>();
+      const held = Promise.withResolvers<() => void>();
       const { submit } = ClientCore.prototype;
       using spy = vi.spyOn(ClientCore.prototype, 'submit').mockImplementation(function (
         this: ClientCore,
         step,
       ) {
         const send = (): void => submit.call(this, step);
-        if ('op' in step && step.op === Op.commit) validated.resolve(send);
+        if ('op' in step && step.op === Op.commit) held.resolve(send);
         else send();
       });
       const counting = db.transaction(async (tx) => {
         const found = await tx.scan({ prefix: 'b/' }).toArray();
         for (const key of written) tx.put(key, `${found.length}`);
       });
-      const commit = await validated.promise;
+      const commit = await held.promise;
       spy.mockRestore();
       const read = async (): Promise<(string | undefined)[]> => {
         await using snapshot = await db.snapshot({ prefix: '' });
@@ -31,7 +31,7 @@ test('a snapshot has no write of a transaction that has validated its scan, unti
       expect(await read()).toEqual(['later', 'old', 'old', 'old', 'old']);
       commit();
       await counting;
-      expect(await read()).toEqual(['later', '0', '0', '0', '0']);
+      expect(await read()).toEqual(['later', '1', '1', '1', '1']);
     },
     { shardCount: 64 },
   ));
