@@ -156,3 +156,19 @@ test('after a failed build, the code that declares the index can write, and corr
     });
     expect((await db.get('collection/catalog/issues'))?.json()).toMatchObject({ failed: [] });
   }));
+
+test('an index keeps the default that it was built with, unless that is generated', () =>
+  withDb(async (db) => {
+    const base = z.object({ id: z.int() });
+    const open = (owner: z.ZodDefault<z.ZodString> | z.ZodOptional<z.ZodString>) =>
+      db.collection('tasks', { schema: base.extend({ owner }), key: 'id', indexes: { byOwner: ['owner'] } });
+    await db.collection('tasks', { schema: base, key: 'id' }).insert({ id: 1 });
+    let next = 0;
+    await expect(open(z.string().default(() => `u${next++}`)).buildIndexes()).rejects.toThrow('migrate(');
+    await open(z.string().default('triage')).buildIndexes();
+    const optional = open(z.string().optional());
+    await expect(optional.insert({ id: 2 })).rejects.toThrow('give the index another name');
+    await expect(optional.list('byOwner', { owner: 'triage' })).rejects.toThrow(
+      'give the index another name',
+    );
+  }));

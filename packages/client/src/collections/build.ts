@@ -113,8 +113,12 @@ async function validRecord(model: Model, options: CallOptions): Promise<Fields |
 async function withDefaults(model: Model, index: Index, sample: Fields | undefined): Promise<Index> {
   const defaults: [string, unknown][] = [];
   for (const field of sample === undefined ? [] : index.fields) {
-    const value = copyOf(fieldOf(await outputOf(model, { ...sample, [field]: undefined }), field));
-    if (typeof value !== 'bigint' && (encodePart(value) ?? NULL_PART) !== NULL_PART)
+    const probe = async (): Promise<unknown> =>
+      copyOf(fieldOf(await outputOf(model, { ...sample, [field]: undefined }), field));
+    const value = await probe();
+    const part = encodePart(value) ?? NULL_PART;
+    // A generated value, such as a random ID, is no default of all records.
+    if (typeof value !== 'bigint' && part !== NULL_PART && part === encodePart(await probe()))
       defaults.push([field, value]);
   }
   return defaults.length === 0 ? index : { ...index, defaults: Object.fromEntries(defaults) };
@@ -184,7 +188,12 @@ export async function dropIndex(model: Model, name: string, work: Work): Promise
   await changeCatalog(model, work.options, (current, version) => {
     const others = current.indexes.filter((index) => index.name !== name);
     wasListed = version > 0 && others.length < current.indexes.length;
-    return { ...current, indexes: [...others, { name, fields: [], unique: false, state: 'dropping' }] };
+    const failed = current.failed?.filter((other) => other !== name);
+    return {
+      ...current,
+      ...(failed && { failed }),
+      indexes: [...others, { name, fields: [], unique: false, state: 'dropping' }],
+    };
   });
   const { seen } = await settle(model, work, false);
   return wasListed || seen.has(name);

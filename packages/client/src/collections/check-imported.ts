@@ -25,9 +25,9 @@ export async function checkImported(
     const key = recordKey(address);
     const parsed = await parseRecord(model, key, record);
     work.add(0, 1);
-    if (parsed instanceof InvalidValueError) continue;
+    if (parsed instanceof InvalidValueError) throw parsed;
     if (recordKey(addressOf(model, parsed.value as Fields)) !== key) {
-      const message = `the schema returns other key fields for ${quote(key)} than were imported: drop the collection, and import the values as the schema returns them`;
+      const message = `the schema returns other key fields for ${quote(key)} than were imported: import its values as the schema returns them, after deleting the prefix ${quote(model.scope.keys.describe(prefix))} with any records that the application has added there`;
       throw new InvalidValueError(message, key, record.version, [{ path: [], message }]);
     }
     const found = { json: parsed.flat ?? jsonOf(record), value: parsed.value };

@@ -20,7 +20,7 @@ import { afterCursor, cursorOf, isEmpty, type Query } from './query.ts';
 import { readRecord } from './read-record.ts';
 import { countNow, firstKey, partitionScope, type Reads, transactionReads } from './reads.ts';
 import type { ListOptions, Page } from './types.ts';
-import { incomplete, notReady } from './violations.ts';
+import { incomplete, misread, notReady } from './violations.ts';
 
 /** Reads pages and counts. The definition that says whether an index is ready is always of the same instant. */
 
@@ -154,7 +154,9 @@ export async function pageOf<T>(model: Model<T>, query: PageQuery, { index, rows
     if (record === undefined) continue;
     const address = { prefix, id };
     const result = readRecord(model, address, record, query.limits);
-    const { json, parsed } = result instanceof Promise ? await result : result;
+    const { json, parsed: read } = result instanceof Promise ? await result : result;
+    const isChecked = index?.defaults === undefined || read instanceof InvalidValueError;
+    const parsed = isChecked ? read : (misread(model, index, address, { json, value: read.value }) ?? read);
     // After a write by another program, a record may not have the entry that named it.
     if (index !== undefined && json !== undefined && entryOf(model, index, address, json) !== key) continue;
     if (parsed instanceof InvalidValueError && onInvalid !== undefined) onInvalid(parsed);

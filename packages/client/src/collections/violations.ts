@@ -77,6 +77,20 @@ export function misread(
   address: Address,
   { json, value }: { readonly json: unknown; readonly value: unknown },
 ): InvalidValueError | undefined {
+  const isDeclared =
+    model.codec.schema !== undefined && model.indexes.some(({ name }) => name === index.name);
+  const isAbsent = (name: string): boolean =>
+    fieldOf(json, name) === undefined && fieldOf(value, name) === undefined;
+  const defaulted =
+    isDeclared && value !== undefined ? Object.keys(index.defaults ?? {}).find(isAbsent) : undefined;
+  if (defaulted !== undefined)
+    return refusal(
+      model,
+      index,
+      address,
+      defaulted,
+      'has a default in that index, but none in the schema: give the index another name',
+    );
   const field = misreadField(index, json, value);
   const why =
     'is stored as another value than the schema returns: store that value with migrate(NEW_NAME, (record) => record), or remove the default or the transformation';

@@ -65,7 +65,9 @@ async function newPartition(
     if (record === undefined) tx.put(key, JSON.stringify(catalog));
     tx.put(prefix + DEFINITION, JSON.stringify(definition));
     const finished: Migrations = migrations.map((name) => [name, true]);
-    if (finished.length > 0) tx.put(prefix + MIGRATIONS, JSON.stringify(finished));
+    // Imported records can have any earlier form.
+    if (finished.length > 0 && model.codec.schema !== undefined)
+      tx.put(prefix + MIGRATIONS, JSON.stringify(finished));
   };
   return { definition, create };
 }
@@ -114,7 +116,7 @@ async function checkDeclared(
   after: Fields,
 ): Promise<void> {
   for (const index of model.indexes) {
-    if (!index.unique || maintained.some(({ name }) => name === index.name)) continue;
+    if (!index.unique || maintained.some(({ name, unique }) => name === index.name && unique)) continue;
     const parts = index.fields.map((field) => partIn(index, after, field));
     const isUnchanged =
       before && index.fields.every((field, at) => partIn(index, before, field) === parts[at]);

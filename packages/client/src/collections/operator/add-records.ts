@@ -88,6 +88,6 @@ function checkUnused(model: Model, prefix: string, record: KeyRecord | undefined
   const definition = record && definitionOf(model, record);
   if (definition === undefined || definition.imported || definition.indexes.length === 0) return;
   throw new InvalidArgumentError(
-    `${quote(model.scope.keys.describe(prefix))} is in use, and an import cannot apply the application's schema: import into another collection, and copy its records with insert(); or, after an interrupted import, drop the collection and start again`,
+    `${quote(model.scope.keys.describe(prefix))} is in use, and an import cannot apply the application's schema: import into another collection, and copy its records with insert()`,
   );
 }

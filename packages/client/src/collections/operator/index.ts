@@ -1,7 +1,7 @@
 /** What the command line needs of collections. */
 
 export { mayRound } from '../../json/numbers.ts';
-export { keyAt, keyFields, recordKey } from '../address.ts';
+export { keyFields, recordKey } from '../address.ts';
 export { Collection } from '../collection.ts';
 export { checkSameIndex, type Model } from '../model.ts';
 export { Work } from '../work.ts';
@@ -9,4 +9,4 @@ export { type Addition, addRecords, checkIndexable, type NewRecord, newRecord } 
 export { dropCollection } from './drop.ts';
 export { PartitionCopy, type PartitionState } from './partition-copy.ts';
 export { catalogsIn, declaredModel, storedModel } from './stored-model.ts';
-export { type Finding, inspectCollection } from './verify.ts';
+export { inspectCollection } from './verify.ts';

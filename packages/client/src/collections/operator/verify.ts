@@ -23,7 +23,7 @@ const KEYS_PER_BATCH = 250;
 /** A transaction has room for the longest entries of this many records in all indexes. */
 const SUSPECTS_PER_STEP = 16;
 
-export interface Finding extends Omit<Fault, 'fix'> {
+interface Finding extends Omit<Fault, 'fix'> {
   readonly isRepaired: boolean;
 }
 
