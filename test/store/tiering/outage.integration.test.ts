@@ -137,6 +137,8 @@ describe('client calls', () => {
       'waitingForTransfers',
       'readingEachKey',
       'json',
+      'collection',
+      'callScope',
       'queue',
       'election',
       'detachedLock',
