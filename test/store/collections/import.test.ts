@@ -99,3 +99,17 @@ test('an imported key that the schema changes fails the build', () =>
     });
     await expect(users.buildIndexes()).rejects.toThrow('other key fields');
   }));
+
+test('an import adds nothing to a partition in use, and earlier migrations skip a new one', () =>
+  withCommands(async (db, run) => {
+    const schema = z.object({ tenant: z.string(), number: z.int(), cents: z.int() });
+    const prices = db.collection('prices', { schema, partition: 'tenant', key: 'number' });
+    const raise = () =>
+      prices.migrate<{ cents: number }>('raise', (price) => ({ ...price, cents: price.cents + 10 }));
+    await prices.insert({ tenant: 'acme', number: 1, cents: 100 });
+    await raise();
+    expect((await run('collection import prices FILE', row(2, { cents: 100 }))).err).toContain('is in use');
+    await run('collection import prices FILE', row(1, { tenant: 'new', cents: 100 }));
+    await raise();
+    expect((await prices.scan().toArray()).map(({ cents }) => cents)).toEqual([110, 100]);
+  }));

@@ -27,7 +27,7 @@ export async function checkImported(
     work.add(0, 1);
     if (parsed instanceof InvalidValueError) throw parsed;
     if (recordKey(addressOf(model, parsed.value as Fields)) !== key) {
-      const message = `the schema returns other key fields for ${quote(key)} than were imported: import its values as the schema returns them, after deleting the prefix ${quote(model.scope.keys.describe(prefix))} with any records that the application has added there`;
+      const message = `the schema returns other key fields for ${quote(key)} than were imported: delete that record by its imported key, and add it again with insert()`;
       throw new InvalidValueError(message, key, record.version, [{ path: [], message }]);
     }
     const found = { json: parsed.flat ?? jsonOf(record), value: parsed.value };

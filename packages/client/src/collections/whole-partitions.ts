@@ -77,7 +77,7 @@ export function shareOf(range: KeyRange, { prefix }: PartitionName): 'none' | 's
 export function checkWholePartitions(range: KeyRange): void {
   if (CATALOG_START.test(binaryText(range.from)))
     throw new InvalidArgumentError(
-      'nothing was changed, because the range has catalogs without all partitions of their collections: use the prefix "collection/", or flotilla collection drop',
+      'nothing was changed, because the range has catalogs without all partitions of their collections: the prefix "collection/" has every collection, and flotilla collection drop deletes one',
     );
   const cut = [range.from, range.to]
     .flatMap((bound) => (bound === undefined ? [] : partitionsAround(bound)))

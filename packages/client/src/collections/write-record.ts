@@ -65,9 +65,7 @@ async function newPartition(
     if (record === undefined) tx.put(key, JSON.stringify(catalog));
     tx.put(prefix + DEFINITION, JSON.stringify(definition));
     const finished: Migrations = migrations.map((name) => [name, true]);
-    // Imported records can have any earlier form.
-    if (finished.length > 0 && model.codec.schema !== undefined)
-      tx.put(prefix + MIGRATIONS, JSON.stringify(finished));
+    if (finished.length > 0) tx.put(prefix + MIGRATIONS, JSON.stringify(finished));
   };
   return { definition, create };
 }

@@ -122,7 +122,7 @@ class Importer implements LoadTarget {
     if (result !== 'different') return;
     if (this.#ifAbsent) throw KEY_EXISTS;
     throw new CommandFailure(
-      `${shown(utf8Decode(key))} exists with other values: add --if-absent to keep such records, or start again after flotilla collection drop`,
+      `${shown(utf8Decode(key))} exists with other values: add --if-absent to keep such records`,
     );
   }
 }

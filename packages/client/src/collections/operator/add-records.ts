@@ -86,8 +86,8 @@ export function addRecords(model: Model, records: readonly NewRecord[]): Promise
 /** Records that no schema has seen would stop the queries of an application that uses the partition. */
 function checkUnused(model: Model, prefix: string, record: KeyRecord | undefined): void {
   const definition = record && definitionOf(model, record);
-  if (definition === undefined || definition.imported || definition.indexes.length === 0) return;
+  if (definition === undefined || definition.imported) return;
   throw new InvalidArgumentError(
-    `${quote(model.scope.keys.describe(prefix))} is in use, and an import cannot apply the application's schema: import into another collection, and copy its records with insert()`,
+    `${quote(model.scope.keys.describe(prefix))} is in use, and an import cannot apply the application's schema: import into another collection, and copy the missing records with insert()`,
   );
 }
