@@ -22,26 +22,29 @@ export async function dumpFromDisk(
     isCorrupt = true;
     note(message);
   };
+  const nowMs = Date.now();
+  function* selected(
+    store: Parameters<typeof exportRecords>[0],
+    prefixes: readonly Uint8Array[],
+    report: Parameters<typeof exportRecords>[1],
+    onRevision: (revision: number) => void,
+  ): ReturnType<typeof exportRecords> {
+    for (const record of exportRecords(store, report, { includeStale, onRevision })) {
+      const isLive = record.expiresAt === 0 || record.expiresAt > nowMs;
+      if (isLive && prefixes.some((each) => startsWithBytes(record.key, each))) yield record;
+    }
+  }
+  const summary = new ReceiptSummary(prefix);
+  // An export replays the log into the state in memory, so each pass opens the directory. The second reports the problems.
+  await withOfflineDirectory(resolveDataPath(directory), async ({ store }) => {
+    const ignore = (): void => {};
+    const receipts = selected(store, [RECEIPT_PREFIX], { note: ignore, damage: ignore }, ignore);
+    for await (const { key, value } of withColdValues(receipts, store, ignore)) summary.add(key, value);
+  });
   await withOfflineDirectory(resolveDataPath(directory), async ({ path, store, identity }) => {
     warnOfOtherDirectories(path, output);
-    const nowMs = Date.now();
-    function* selected(
-      prefixes: readonly Uint8Array[],
-      report: Parameters<typeof exportRecords>[1],
-      onRevision: (revision: number) => void,
-    ): ReturnType<typeof exportRecords> {
-      for (const record of exportRecords(store, report, { includeStale, onRevision })) {
-        const isLive = record.expiresAt === 0 || record.expiresAt > nowMs;
-        if (isLive && prefixes.some((each) => startsWithBytes(record.key, each))) yield record;
-      }
-    }
-    const summary = new ReceiptSummary(prefix);
     await printDump(output, prefix, summary, async (print, setSource) => {
-      // The second pass reports the problems.
-      const ignore = (): void => {};
-      const receipts = selected([RECEIPT_PREFIX], { note: ignore, damage: ignore }, ignore);
-      for await (const { key, value } of withColdValues(receipts, store, ignore)) summary.add(key, value);
-      const records = selected(withItsReceipts(prefix), { note, damage }, (revision) =>
+      const records = selected(store, withItsReceipts(prefix), { note, damage }, (revision) =>
         setSource({ id: identity.clusterId, revision }),
       );
       for await (const record of withColdValues(records, store, damage)) {
