@@ -34,8 +34,10 @@ export function openShop(db: Db) {
     const report = new Map<string, { sold: number; inStock: number }>();
     for await (const { key, value } of db.json<number>('stock/').at(snapshot).scan())
       report.set(key.slice(1, -1), { sold: 0, inStock: value });
-    for await (const { item, count } of orders.at(snapshot).scan())
-      report.getOrInsert(item, { sold: 0, inStock: 0 }).sold += count;
+    for await (const { item, count } of orders.at(snapshot).scan()) {
+      const { sold = 0, inStock = 0 } = report.get(item) ?? {};
+      report.set(item, { sold: sold + count, inStock });
+    }
     return report;
   }
 

@@ -77,7 +77,7 @@ test('a script can run commands that are child processes, and they do not consum
   const input = 'put piped 1\nlock piped-lock -- cat\ndump piped\nincr piped\n';
   const { code, out, err } = await cluster.spawn(['shell'], { input });
   expect([code, err]).toEqual([0, '']);
-  expect(out).toMatch(/^ok, version \d+\n\{"key":"piped","value":"1"\}\n2$/);
+  expect(out).toMatch(/^ok, version \d+\n\{"key":"piped","value":"1","dumpOf":\{.*\}\}\n2$/);
 });
 
 test('a signal ends a script, although its command ends without an error', async () => {
