@@ -126,7 +126,7 @@ export type {
   ValueRange,
   Where,
 } from './collections/types.ts';
-export type { CollectionEvent, CollectionWatch } from './collections/watch.ts';
+export type { CollectionEvent, PartitionWatch } from './collections/watch.ts';
 export { type ConnectOptions, connect, connectOver, parseEndpoints, type TlsOptions } from './connect.ts';
 export type { ClientEvent } from './core/client-event.ts';
 export type { ClientPorts } from './core/index.ts';

@@ -33,7 +33,7 @@ import type {
   PartitionOf,
   Where,
 } from './types.ts';
-import { type CollectionWatch, watchPartition } from './watch.ts';
+import { type PartitionWatch, watchPartition } from './watch.ts';
 import { Work } from './work.ts';
 
 /**
@@ -139,7 +139,7 @@ export class Collection<T, Input, Shape> {
   watch(
     partition: PartitionOf<T, Shape>,
     options: CollectionWatchOptions = {},
-  ): CollectionWatch<T, KeyOf<T, Shape>> {
+  ): PartitionWatch<T, KeyOf<T, Shape>> {
     return watchPartition(this.#model, partition, options);
   }
 

@@ -15,7 +15,7 @@ export type CollectionEvent<T, Key> =
     : never;
 
 /** The changes of the records of one partition. It can be iterated once; leaving the loop ends it. */
-export interface CollectionWatch<T, Key> extends AsyncIterable<CollectionEvent<T, Key>> {
+export interface PartitionWatch<T, Key> extends AsyncIterable<CollectionEvent<T, Key>> {
   /** Resolves with the starting cursor. Every change made after that is delivered. */
   readonly ready: Promise<string>;
 }
@@ -28,7 +28,7 @@ export function watchPartition<T, Key>(
   model: Model<T>,
   partition: unknown,
   options: CollectionWatchOptions,
-): CollectionWatch<T, Key> {
+): PartitionWatch<T, Key> {
   checkOptions('a watch of a collection', options, watchRules);
   const fields = checkFields(
     model,
@@ -40,7 +40,7 @@ export function watchPartition<T, Key>(
   const prefix = prefixOf(model, fields);
   const typed = typedWatch(watch(model.scope, { ...options, prefix: prefix + RECORDS }), model.codec);
   const events = typed[Symbol.asyncIterator]();
-  const keyed: CollectionWatch<T, Key> & AsyncIterator<CollectionEvent<T, Key>, undefined> = {
+  const keyed: PartitionWatch<T, Key> & AsyncIterator<CollectionEvent<T, Key>, undefined> = {
     ready: typed.ready,
     [Symbol.asyncIterator]: () => keyed,
     async next() {
