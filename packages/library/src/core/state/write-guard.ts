@@ -81,7 +81,7 @@ export class WriteGuard {
     return { result, hasWritten };
   }
 
-  /** A closure is often created anew for each call, so its text identifies it. Bound functions differ only in name. */
+  /** A closure is often created again for each call, so its text identifies it. Bound functions differ only in name. */
   #allowanceOf(source: { readonly name: string }): Allowance {
     const allowances = this.#allowances;
     const nowMs = this.#now();
