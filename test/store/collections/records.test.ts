@@ -286,3 +286,27 @@ test('concurrent first writes of a partition do not conflict, and its tag is the
     await Promise.all(inserts);
     expect(await db.count({ prefix: 'collection/{Big Co #1}/issues/record/' })).toBe(100);
   }));
+
+test('a write that waits for the first one of its partition keeps its own timeout and signal', () =>
+  withDb(async (db, cluster) => {
+    const issues = issuesOf(db);
+    await issues.insert(first);
+    await issues.get(first);
+    cluster.pause('s1');
+    const stop = new AbortController();
+    const codes: string[] = [];
+    const insert = (number: number, options: object) =>
+      issues.insert({ tenant: 'new', number }, options).catch(({ code }) => codes.push(code));
+    const calls = [
+      insert(1, { timeout: 30_000 }),
+      insert(2, { timeout: 100 }),
+      insert(3, { signal: stop.signal }),
+    ];
+    await cluster.advance(200);
+    stop.abort();
+    await cluster.advance(10);
+    expect(codes).toEqual(['FLOTILLA_DEADLINE', 'FLOTILLA_ABORTED']);
+    cluster.resume('s1');
+    await Promise.all(calls);
+    expect(numbersOf(await issues.list('primary', { tenant: 'new' }))).toEqual([1]);
+  }));

@@ -1,6 +1,8 @@
 import type { TimeLimit } from '../calls/time-limit.ts';
+import { setTimer } from '../calls/timer.ts';
 import type { ClientCore } from '../core/index.ts';
 import { ConflictError } from '../errors.ts';
+import { checkSignal } from '../promise-operations.ts';
 import type { LateTx } from '../transactions/buffer.ts';
 import { runAtomic, runTransaction } from '../transactions/run.ts';
 import type { Check, Tx, Write } from '../transactions/types.ts';
@@ -19,6 +21,19 @@ export function expectedKeys({ address, entries }: Change<unknown>): string[] {
 /** By client and definition, the change that may be creating the partition. */
 const firstChanges = new WeakMap<ClientCore, Map<string, Promise<unknown>>>();
 
+/** Waits for another caller's change, but only within this caller's own timeout and signal. */
+async function endOf(change: Promise<unknown>, core: ClientCore, limit: TimeLimit): Promise<void> {
+  const { timeout, signal } = limit.next();
+  checkSignal(signal);
+  const stopped = Promise.withResolvers<void>();
+  const stop = (): void => stopped.resolve();
+  const cancel = setTimer(core, timeout, stop);
+  signal?.addEventListener('abort', stop);
+  await Promise.race([Promise.allSettled([change]), stopped.promise]);
+  cancel();
+  signal?.removeEventListener('abort', stop);
+}
+
 /** Concurrent first writes of a partition would all conflict over its definition, so the others wait for one. */
 export async function commitChange<R>(model: Model, change: Change<R>, limit: TimeLimit): Promise<R> {
   const { scope } = model;
@@ -26,8 +41,9 @@ export async function commitChange<R>(model: Model, change: Change<R>, limit: Ti
   if (recall(scope, key) !== undefined) return await transact(model, change, limit);
   const pending = firstChanges.getOrInsertComputed(scope.core, () => new Map());
   const name = scope.keys.describe(key);
-  if (pending.has(name)) {
-    await Promise.allSettled([pending.get(name)]);
+  const other = pending.get(name);
+  if (other !== undefined) {
+    await endOf(other, scope.core, limit);
     return await transact(model, change, limit);
   }
   const first = transact(model, change, limit).finally(() => pending.delete(name));
